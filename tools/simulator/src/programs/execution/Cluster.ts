@@ -2,20 +2,20 @@
 import { Actors } from "@dkv/actors"
 import type { Client } from "@dkv/client"
 import { Process, type Stage } from "@dkv/actors/internal/stage"
-import { MistakeWarnings, App, check } from "@dkv/runtime/internal"
+import { check, MistakeWarnings } from "@dkv/runtime/internal"
 import { MemoryMember } from "@dkv/world"
-import { Cause, Context, Effect, Fiber, Layer, Logger, References, Result } from "effect"
+import { Cause, Context, Effect, Fiber, Logger, References, Result } from "effect"
+import type * as OlderRelease from "../../older/OlderRelease.ts"
 import type { Fault, Scenario } from "../language/Program.ts"
 import type { Release } from "../language/Releases.ts"
-import * as AsyncStyle from "./AsyncStyle.ts"
-import * as Definitions from "./Definitions.ts"
-import * as EffectStyle from "./EffectStyle.ts"
 import type { Disturbance } from "./History.ts"
 import type { Host } from "./Probe.ts"
 import type { Recorder } from "./Recorder.ts"
-import * as SeriesCode from "./SeriesCode.ts"
+import * as RunnerCode from "./RunnerCode.ts"
 
 export type Services = Actors.Services | Client.Client
+
+export type OlderCode = OlderRelease.Loaded<typeof RunnerCode>
 
 const hour = 3_600_000
 
@@ -49,11 +49,14 @@ export class Cluster {
   private readonly runners: ReadonlyArray<Process>
   /** Those that are up, or are about to start again. */
   private readonly wanted = new Set<Process>()
+  /** Those that start with the older release of dkv. */
+  private readonly older = new Set<Process>()
+  private readonly olderCode: OlderCode | undefined
   private readonly readiness = new WeakMap<object, Fiber.Fiber<void>>()
   private hasWorkflows = true
   private count = 0
 
-  constructor(stage: Stage, recorder: Recorder) {
+  constructor(stage: Stage, recorder: Recorder, olderCode: OlderCode | undefined) {
     const { log, mistakes, scenario } = recorder.chronicle
     const onStop = (why: string): void => stage.fail(`the member has failed: ${why}`)
     const logger = Logger.make(({ cause, fiber, logLevel, message }) => {
@@ -64,6 +67,7 @@ export class Cluster {
     })
     this.stage = stage
     this.recorder = recorder
+    this.olderCode = olderCode
     this.member = new MemoryMember({ world: stage.world, sockets: stage.sockets, names: ["member"], onStop }, "member")
     const process = (place: string, isRunner: boolean): Process =>
       new Process(stage, place, {
@@ -104,9 +108,11 @@ export class Cluster {
     return Effect.runPromise(Fiber.join(this.caller.fork(effect)))
   }
 
-  async disturb(kind: Fault["kind"]): Promise<void> {
+  async disturb(given: Fault["kind"]): Promise<void> {
     const up = [...this.wanted]
-    const disturbance = this.note(kind === "join or leave" && up.length === 1 ? "join" : kind)
+    const spare = this.runners.find((runner) => !up.includes(runner))
+    const kind = given === "an older runner joins" && spare === undefined ? "a runner goes back" : given
+    const disturbance = this.note(kind === "join or leave" && spare !== undefined ? "join" : kind)
     const one = up[this.count++ % up.length]!
     switch (kind) {
       case "kill a runner":
@@ -117,8 +123,21 @@ export class Cluster {
         await this.restart(one)
         break
       case "join or leave":
-        if (up.length === 2) await this.stop(one)
-        else this.boot(this.runners.find((runner) => runner !== one)!)
+        if (spare === undefined) await this.stop(one)
+        else this.boot(spare)
+        break
+      case "an older runner joins":
+        this.older.add(spare!)
+        this.boot(spare!)
+        break
+      case "a runner goes back":
+        this.older.add(one)
+        await this.restart(one)
+        break
+      case "upgrade":
+        for (const runner of this.older) {
+          if (this.older.delete(runner) && up.includes(runner)) await this.restart(runner)
+        }
         break
       case "kill all for an hour":
         await this.interruptService(up)
@@ -164,14 +183,11 @@ export class Cluster {
       const disturbance = this.note("a step ends its process")
       void this.crash(runner, "kill").then(() => disturbance.toMillis = this.stage.world.skippingNow)
     }
-    const Tally = Definitions.tally(recorder)
-    const host: Host | undefined = this.hasWorkflows ? { recorder, release, isAlive, endProcess } : undefined
-    const series = SeriesCode.make({ recorder, isAlive })
-    runner.actors = App.layerOf({
-      actors: [Tally, series.Desk],
-      workflows: host && [...Object.values(AsyncStyle.workflows(host, Tally)), ...series.workflows],
-      layer: host && Layer.merge(EffectStyle.layer(host, Tally), series.layer)
-    })
+    const host: Host = { recorder, release, isAlive, endProcess }
+    const { hasWorkflows, olderCode } = this
+    runner.actors = this.older.has(runner)
+      ? olderCode!.release(olderCode!.module.layer(host, hasWorkflows), optionsOf(recorder.chronicle.scenario))
+      : RunnerCode.layer(host, hasWorkflows)
     runner.boot()
     const machine: Process["machine"] = runner.machine
     this.wanted.add(runner)

@@ -3,8 +3,9 @@ import { Stage, startMillis } from "@dkv/actors/internal/stage"
 import { Client } from "@dkv/client"
 import { App } from "@dkv/runtime/internal"
 import { Effect } from "effect"
-import type { Action, Scenario } from "../language/Program.ts"
-import { Cluster, type Services } from "./Cluster.ts"
+import * as OlderRelease from "../../older/OlderRelease.ts"
+import { type Action, hasOlderRunner, type Scenario } from "../language/Program.ts"
+import { Cluster, type OlderCode, type Services } from "./Cluster.ts"
 import * as History from "./History.ts"
 import { Operator } from "./Operator.ts"
 import { Readers } from "./Readers.ts"
@@ -38,7 +39,7 @@ export const run = Effect.fnUntraced(function*(
   const chronicle = History.of(scenario, startMillis)
   const stage = new Stage(scenario.seed, trace)
   const recorder = new Recorder(chronicle, stage.world, trace)
-  const cluster = new Cluster(stage, recorder)
+  const cluster = new Cluster(stage, recorder, hasOlderRunner(scenario) ? yield* olderCode : undefined)
   let isDone = false
   direct(cluster, recorder).then(
     () => isDone = true,
@@ -52,6 +53,8 @@ export const run = Effect.fnUntraced(function*(
   yield* stage.until(() => cluster.hasEnded || stage.world.steps > tasks, longSearchMillis)
   return chronicle
 })
+
+const olderCode = Effect.promise((): Promise<OlderCode> => OlderRelease.load(import.meta.resolve("./RunnerCode.ts")))
 
 const direct = async (cluster: Cluster, recorder: Recorder): Promise<void> => {
   await cluster.start()

@@ -7,6 +7,7 @@
  * Source: Groce and others, "Swarm Testing", ISSTA 2012.
  */
 import { Arbitrary, Effect } from "effect"
+import * as BesideOlder from "./BesideOlder.ts"
 import { type Any, beat, below, flag, hour, near, pick, several, sometimes, subset } from "./Chance.ts"
 import type { Action, Block, Change, EventName, Fault, Group, Op, Program, Scenario, Step, Trouble } from "./Program.ts"
 import { allOps, changeOf, faultKinds, opsOf } from "./Program.ts"
@@ -16,7 +17,7 @@ import * as Valid from "./Valid.ts"
 export const programsPerScenario = 50
 
 export const scenario = (seed: number): Effect.Effect<Scenario> =>
-  Arbitrary.sampleEffect(Arbitrary.flatMap(cluster, withPrograms), { seed, count: 1 }).pipe(
+  Arbitrary.sampleEffect(seed % 4 === 3 ? flatMap(ordinary, BesideOlder.of) : ordinary, { seed, count: 1 }).pipe(
     Effect.map(([sample]) => ({ seed, ...sample! })),
     Effect.orDie
   )
@@ -47,6 +48,8 @@ const withPrograms = (given: Cluster): Any<Omit<Scenario, "seed">> => {
   const series = SeriesGenerator.from(programsPerScenario)
   return map(all([programs, series]), ([programs, series]) => ({ hasTwoRunners, cacheBytes, faults, programs, series }))
 }
+
+const ordinary = flatMap(cluster, withPrograms)
 
 type Kind = Op["kind"] | "until" | "failures" | "refusal" | "rivals" | "cancel" | "finally" | "cleanups" | "audited"
 

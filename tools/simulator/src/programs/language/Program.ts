@@ -26,8 +26,11 @@ export const faultKinds = [
   "roll back"
 ] as const
 
+/** They change the version of dkv. An older runner stays one after a crash or a restart, until the upgrade. */
+export const versionChanges = ["an older runner joins", "a runner goes back", "upgrade"] as const
+
 export interface Fault {
-  readonly kind: (typeof faultKinds)[number]
+  readonly kind: (typeof faultKinds | typeof versionChanges)[number]
   readonly atMillis: number
 }
 
@@ -256,6 +259,9 @@ export const mapBlocks = (op: Op, map: (block: Block) => Block): Op => {
   if ("otherwise" in op) return { ...op, body: map(op.body), otherwise: map(op.otherwise) }
   return "body" in op ? { ...op, body: map(op.body) } : op
 }
+
+export const hasOlderRunner = ({ faults }: Scenario): boolean =>
+  faults.some(({ kind }) => kind === "an older runner joins" || kind === "a runner goes back")
 
 /** At any depth, in the order of the source. */
 export const opsOf = (block: Block): Array<Op> => block.flatMap((op) => [op, ...blocksOf(op).flatMap(opsOf)])

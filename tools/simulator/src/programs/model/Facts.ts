@@ -16,7 +16,14 @@ type Kinds = ReadonlyArray<Disturbance["kind"]>
 
 const outages: Kinds = ["kill all for an hour", "lack the workflows for an hour"]
 export const crashes: Kinds = ["kill a runner", "crash a machine", "a step ends its process", ...outages]
-export const stops: Kinds = ["restart a runner", "join or leave", "deploy", "roll back"]
+export const stops: Kinds = [
+  "restart a runner",
+  "join or leave",
+  "deploy",
+  "roll back",
+  "a runner goes back",
+  "upgrade"
+]
 export const jumps: Kinds = ["set the clocks ahead", "set the clocks back"]
 
 /** After these, a run may be late at any later time. The simulation does not move a timer when its clock jumps. */
