@@ -1,11 +1,13 @@
 /** The steps of young runs share keys, and a new owner finds each of them. */
 import { Client, ClientError } from "@dkv/client"
 import { assert } from "@effect/vitest"
-import { Array as Arr, Effect, Fiber, Latch, Layer, Schema, Stream } from "effect"
+import { Array as Arr, Effect, Fiber, Latch, Layer, Option, Schema, Stream } from "effect"
 import { Socket } from "effect/socket"
 import { Workflow } from "effect/workflow"
 import * as Limits from "../../src/base/Limits.ts"
 import { Actors, Workflows } from "../../src/index.ts"
+import * as Runtime from "../../src/start/Runtime.ts"
+import * as SharedJournal from "../../src/workflows/journal/SharedJournal.ts"
 import * as Runners from "../Runners.ts"
 import { millisOf } from "../Virtual.ts"
 import { act, Flow, inOrder, note, type open, program, test } from "./Flows.ts"
@@ -128,6 +130,39 @@ test("beside an older runner, nothing goes to the shared journal", function*(flo
   const written = yield* puts(flows)
   assert.strictEqual(yield* flows.outcome(), "a,b,c")
   assert.isEmpty(written.filter((key) => key.startsWith("actors/journal/")))
+})
+
+for (const [change, keyOf] of Object.entries({
+  "its start is written again": (start: string) => start,
+  "an older runner records a step": (start: string) => start.replace(/run\/=$/, "journal/=step%2Fa")
+})) {
+  test(`a recovery writes nothing if ${change} during it`, function*(flows) {
+    const { setCut } = yield* flows.add(threeSteps(Latch.makeUnsafe()))
+    yield* Effect.all([flows.start(), untilSeen(flows, 3), Effect.acquireRelease(setCut(true), () => setCut(false))])
+    const { store } = yield* flows.run(Runtime.Actors)
+    const [start, lines] = [...yield* SharedJournal.read(store)][0]!
+    const { value } = Option.getOrThrow(yield* store.client.get(start))
+    const getMany: typeof store.client.getMany = (keys) =>
+      Effect.tap(store.client.getMany(keys), store.client.put(keyOf(start), value))
+    const access = { store: { ...store, client: { ...store.client, getMany } }, nextId: () => "1" }
+    yield* SharedJournal.recover(access, lines, { isInDoubt: true, fence: [] })
+    assert.lengthOf(yield* stepKeys(flows), keyOf(start) === start ? 0 : 1)
+  })
+}
+
+test("a runner recovers the lines of a crashed one whose shard goes to an older runner", function*(flows) {
+  const { client } = flows
+  const layer = threeSteps(Latch.makeUnsafe())
+  const runners = [yield* flows.add(layer), yield* flows.add(layer)]
+  yield* Effect.all([Effect.sleep(5000), flows.start(), untilSeen(flows, 3)])
+  const { store } = yield* flows.run(Runtime.Actors)
+  const lock = store.layout.locks + [...(yield* SharedJournal.read(store)).values()][0]![0]!.stored[0]
+  const owner = Option.getOrThrow(yield* client.getString(lock))
+  const { setCut } = runners.find(({ address }) => address === owner)!
+  yield* Effect.andThen(Effect.acquireRelease(setCut(true), () => setCut(false)), olderRunner(flows))
+  yield* client.delete(lock)
+  yield* Effect.sleep(200)
+  assert.lengthOf(yield* stepKeys(flows), 2)
 })
 
 test("a run with more steps or bytes than lines may have gets its keys", function*(flows) {
