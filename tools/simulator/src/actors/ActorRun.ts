@@ -159,8 +159,10 @@ const withErrands: typeof run = Effect.fnUntraced(function*(seed, trace) {
   const prng = new Prng(seed)
   const shardsPerGroup = prng.pick([2, 4, 6])
   const hasOlderRunner = seed % 10 === 9
-  const worst = hasOlderRunner ? (["stops", "crashes", "all", "crashes"] as const)[Math.floor(seed / 10) % 4]! : "all"
-  const [isUpgrade, isDeployed] = [prng.chance(0.4), prng.chance(0.3)]
+  const worst = hasOlderRunner ? (["stops", "crashes", "all"] as const)[Math.floor(seed / 10) % 3]! : "all"
+  // An upgrade may have no moment at which an older runner joins, and the seeds without crashes are there to check that moment.
+  const isUpgrade = prng.chance(0.5) && worst !== "stops"
+  const isDeployed = prng.chance(0.3)
   // A runner then keeps its shards while a commit times out, and has to find out what has become of it.
   const hasLongLease = worst === "all" && seed % 15 === 4
   const runner = { sharding: { shardsPerGroup }, ...hasLongLease && { leaseTtl: 20_000 } }

@@ -12,7 +12,7 @@ import { Cause, Clock, Effect, Option, Stream } from "effect"
 import type { Ledger } from "./Ledger.ts"
 
 /** Without pauses and cuts, all lines have keys after this time. That is less than the youth of a run. */
-const noticeMillis = 700
+const noticeMillis = 350
 
 /** The worst that happens to the runners of a seed. A runner that is paused or cut off notices an older one late. */
 export type Faults = "stops" | "crashes" | "all"
