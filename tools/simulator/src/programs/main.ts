@@ -66,9 +66,11 @@ const programs = Command.make(
   "programs",
   {
     count: Flag.Int("count").pipe(
-      Flag.withDescription(`Number of programs. Each seed has ${Generator.programsPerScenario}`),
+      Flag.withDescription(
+        `Number of programs: 1000, or up to 5000 for each planted bug. Each seed has ${Generator.programsPerScenario}`
+      ),
       Flag.filter((count) => count > 0, () => "--count must be more than 0"),
-      Flag.withDefault(1000)
+      Flag.optional
     ),
     seed: Flag.Int("seed").pipe(Flag.withDescription("First seed"), Flag.withDefault(1)),
     program: Flag.Int("program").pipe(Flag.withDescription("Run one seed, and judge only this program"), Flag.optional),
@@ -87,10 +89,11 @@ const programs = Command.make(
     if (Option.isSome(options.replay)) return yield* replay(options.replay.value)
     const program = Option.getOrUndefined(options.program)
     const rule = Option.getOrUndefined(options.rule)
-    if (options.planted) return yield* searchPlanted(options.seed, options.count, rule)
+    const count = Option.getOrElse(options.count, () => options.planted ? 5000 : 1000)
+    if (options.planted) return yield* searchPlanted(options.seed, count, rule)
     const failures = yield* search(
       options.seed,
-      program === undefined ? options.count : 1,
+      program === undefined ? count : 1,
       ({ finding }) =>
         finding.rule === "rest" ||
         ((program ?? finding.program) === finding.program && (rule ?? finding.rule) === finding.rule)

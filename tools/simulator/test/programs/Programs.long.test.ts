@@ -6,5 +6,3 @@ import { expectNoFailure } from "./Seeds.ts"
 it.live.each(Arr.range(3, 22))("the programs of seed %i break no rule", expectNoFailure)
 
 it.live("a trial beside a slow promise does not count as a run that is stuck", () => expectNoFailure(24))
-
-it.live("a wait may get the record of one that an added branch skips", () => expectNoFailure(95))

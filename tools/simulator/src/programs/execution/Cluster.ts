@@ -119,6 +119,12 @@ export class Cluster {
       case "crash a machine":
         await this.crash(one, kind === "kill a runner" ? "kill" : "vanish")
         break
+      case "kill a new runner for seconds":
+        await this.crash(up.find((runner) => !this.older.has(runner)) ?? one, "kill", 2 * leaseMillis)
+        break
+      case "kill an older runner for seconds":
+        await this.crash(up.find((runner) => this.older.has(runner)) ?? one, "kill", 2 * leaseMillis)
+        break
       case "restart a runner":
         await this.restart(one)
         break
@@ -194,9 +200,9 @@ export class Cluster {
     this.changedAt = this.stage.world.now
   }
 
-  private async crash(runner: Process, how: "kill" | "vanish"): Promise<void> {
+  private async crash(runner: Process, how: "kill" | "vanish", downMillis = restartMillis): Promise<void> {
     runner.halt(how)
-    await this.recorder.delay(restartMillis)
+    await this.recorder.delay(downMillis)
     if (this.wanted.has(runner)) this.boot(runner)
     this.recoveredAt = this.stage.world.now
     // Its locks look alive until then.

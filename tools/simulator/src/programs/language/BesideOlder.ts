@@ -1,11 +1,12 @@
 /** Turns a scenario into one in which runners of the older release come and go, with crashes in between. */
 import { Arbitrary } from "effect"
-import { type Any, hour, near, pick, several } from "./Chance.ts"
+import { type Any, below, hour, pick } from "./Chance.ts"
 import {
   allOps,
   bareStepOf,
   type Block,
   type Fault,
+  longKills,
   type Op,
   opsOf,
   type Program,
@@ -17,23 +18,38 @@ const { all, map } = Arbitrary
 
 type Unseeded = Omit<Scenario, "seed">
 
+/** A fault takes seconds. So each added one has a moment of its own, and some programs start just before it. */
+const moments = [30_000, 60_000, 90_000, 120_000]
+const leadMillisMax = 1000
+
 export const of = (scenario: Unseeded): Any<Unseeded> => {
-  const first = change(pick("an older runner joins", "a runner goes back"))
-  const further = several(pick(0, 1, 2), change(pick(...versionChanges)))
-  return map(all([first, further]), (changes) => ({
-    ...scenario,
-    faults: [...scenario.faults, ...changes.flat(2), lastUpgrade].sort((one, other) => one.atMillis - other.atMillis),
-    programs: scenario.programs.filter(isKnownToOlder),
-    series: undefined
-  }))
+  const kinds = all([pick(joins, joins, "a runner goes back"), crash, crashOrChange, crashOrChange])
+  const programs = all(
+    scenario.programs.filter(isKnownToOlder).map((program) => map(start, (at) => moved(program, at)))
+  )
+  return map(all([kinds, programs]), ([kinds, programs]) => {
+    const added = kinds.map((kind, at): Fault => ({ kind, atMillis: moments[at]! }))
+    const faults = [...scenario.faults, ...added, lastUpgrade].sort((one, other) => one.atMillis - other.atMillis)
+    return { ...scenario, faults, programs, series: undefined }
+  })
 }
 
-/** It comes while many runs are young. A crash may follow it at once. */
-const change = (kind: Any<Fault["kind"]>): Any<Array<Fault>> =>
-  map(
-    all([kind, near(0, 0, 0, 2000, 2000, 4000), several(pick(0, 1, 1, 2), pick("kill a runner", "crash a machine"))]),
-    ([kind, atMillis, crashes]) => [kind, ...crashes].map((kind) => ({ kind, atMillis }))
+const joins = "an older runner joins"
+
+const [killNew] = longKills
+const crash = pick(killNew, killNew, ...longKills, "kill a runner", "crash a machine")
+const crashOrChange = pick(killNew, killNew, ...longKills, ...versionChanges)
+
+const start = map(all([pick(...moments), below(100)]), ([moment, share]) => moment - share * leadMillisMax / 100)
+
+/** Its actions keep their distance from its start. */
+const moved = (program: Program, atMillis: number): Program => ({
+  ...program,
+  atMillis,
+  actions: program.actions.map((action) =>
+    action.after === undefined ? { ...action, atMillis: action.atMillis + atMillis - program.atMillis } : action
   )
+})
 
 const lastUpgrade: Fault = { kind: "upgrade", atMillis: 2.5 * hour }
 

@@ -29,8 +29,11 @@ export const faultKinds = [
 /** They change the version of dkv. An older runner stays one after a crash or a restart, until the upgrade. */
 export const versionChanges = ["an older runner joins", "a runner goes back", "upgrade"] as const
 
+/** After other crashes, a runner is back so soon that it keeps its shards. If no runner has that version, any one is killed. */
+export const longKills = ["kill a new runner for seconds", "kill an older runner for seconds"] as const
+
 export interface Fault {
-  readonly kind: (typeof faultKinds | typeof versionChanges)[number]
+  readonly kind: (typeof faultKinds | typeof versionChanges | typeof longKills)[number]
   readonly atMillis: number
 }
 

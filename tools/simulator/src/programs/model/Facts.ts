@@ -8,14 +8,20 @@
 import type { Workflows } from "@dkv/actors"
 import type { Chronicle, Disturbance, Ending, History, Pass, Request, Visit, Work } from "../execution/History.ts"
 import * as Names from "../language/Names.ts"
-import { type Action, changeOf, type Op, opsOf, type Script } from "../language/Program.ts"
+import { type Action, changeOf, longKills, type Op, opsOf, type Script } from "../language/Program.ts"
 
 export type Seen = Visit & { readonly ended: Ending }
 
 type Kinds = ReadonlyArray<Disturbance["kind"]>
 
 const outages: Kinds = ["kill all for an hour", "lack the workflows for an hour"]
-export const crashes: Kinds = ["kill a runner", "crash a machine", "a step ends its process", ...outages]
+export const crashes: Kinds = [
+  "kill a runner",
+  ...longKills,
+  "crash a machine",
+  "a step ends its process",
+  ...outages
+]
 export const stops: Kinds = [
   "restart a runner",
   "join or leave",
