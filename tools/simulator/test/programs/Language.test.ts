@@ -1,7 +1,14 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import * as Generator from "../../src/programs/language/Generator.ts"
-import { allOps, changeOf, faultKinds, type Scenario } from "../../src/programs/language/Program.ts"
+import {
+  allOps,
+  changeOf,
+  faultKinds,
+  longKills,
+  type Scenario,
+  versionChanges
+} from "../../src/programs/language/Program.ts"
 import * as Source from "../../src/programs/language/Source.ts"
 import * as Search from "../../src/programs/Search.ts"
 import { programOf, scenarioOf } from "./Examples.ts"
@@ -15,7 +22,10 @@ it.effect("the seeds of the long test have each kind of operation, change, actio
     assert.strictEqual(kinds(ops), 23)
     assert.strictEqual(new Set(ops.flatMap((op) => changeOf(op) ?? [])).size, 7)
     assert.strictEqual(kinds(programs.flatMap(({ actions }) => actions)), 7)
-    assert.strictEqual(kinds(scenarios.flatMap(({ faults }) => faults)), faultKinds.length)
+    assert.strictEqual(
+      kinds(scenarios.flatMap(({ faults }) => faults)),
+      [...faultKinds, ...versionChanges, ...longKills].length
+    )
     assert.deepStrictEqual(yield* Generator.scenario(1), scenarios[0])
   }))
 
