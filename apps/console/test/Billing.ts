@@ -9,8 +9,10 @@ interface Invoice {
 
 const addUpTheInvoice = (invoice: Invoice): number => invoice.lines!.length
 
-const chargeTheCard = (): never => {
-  throw new Error("the bank says <b>no</b>", { cause: new RangeError("wrong password") })
+/** Three attempts list its run as failing. A further one would change the status while a test acts on that list. */
+const chargeTheCard = ({ attempt }: { readonly attempt: number }): never => {
+  const error = new Error("the bank says <b>no</b>", { cause: new RangeError("wrong password") })
+  throw Object.assign(error, attempt >= 3 && { retryAfter: "1 hour" })
 }
 
 const key = ({ id }: { readonly id: string }): string => id
