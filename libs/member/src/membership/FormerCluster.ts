@@ -1,11 +1,13 @@
 /**
  * A member founds a cluster alone, and others join it. It then loses its disk, and starts empty or from a backup. Its usual list has no
  * other member to ask. The only sign of its former cluster is that those members still dial its address. So it begins no cluster while
- * they do. If they dial it later while it is alone, it stops until an operator has decided.
+ * they do. If they dial it later while it is alone, it stops until an operator has decided. So does a survivor after `dkv recover`,
+ * if the members that seemed lost return, or if a second survivor was recovered too.
  */
 import { MemberStopped, type RaftNode } from "@dkv/raft"
 import { type Control, PeerPort } from "@dkv/transport"
 import { Effect, Option, Queue } from "effect"
+import type { Initialised } from "../control/ControlMessage.ts"
 import * as Retry from "../control/Retry.ts"
 import type { MemberIdentity } from "../identity/MemberIdentity.ts"
 import type { MemberRecordError, Record } from "../identity/MemberRecord.ts"
@@ -36,19 +38,51 @@ export const listen = Effect.fnUntraced(
   }
 )
 
-/** Fails if another cluster dials a member that has begun its own alone, and still is. */
+/** Fails if a member that has begun its cluster alone, and still is, finds the cluster that it belongs to. */
 export const watch = Effect.fnUntraced(function*(
   self: MemberIdentity,
   node: RaftNode.RaftNode["Service"]
 ): Effect.fn.Return<never, MemberStopped | MemberRecordError, PeerPort.PeerPort | Control.Control> {
-  if (!hasBegunAlone(self.record())) return yield* Effect.never
-  const other = yield* nextDial(self)
   const isJoined = Effect.map(node.status, ({ configuration }) => configuration.members.length > 1)
-  yield* Retry.until(Effect.zipWith(mayServe(self, other), isJoined, (serves, joined) => serves || joined))
-  if (yield* isJoined) return yield* Effect.never
+  const other = yield* hasBegunAlone(self.record()) ? dialler(self, isJoined) : relative(self, isJoined)
+  if (other === undefined || (yield* isJoined)) return yield* Effect.never
   yield* self.update((record) => ({ ...record, rivalCluster: other }))
   return yield* stopped(self, other)
 })
+
+const dialler = Effect.fnUntraced(function*(self: MemberIdentity, isJoined: Effect.Effect<boolean>) {
+  const other = yield* nextDial(self)
+  yield* Retry.until(Effect.zipWith(mayServe(self, other), isJoined, (serves, joined) => serves || joined))
+  return other
+})
+
+/** The id of a listed cluster that continues the same data as this recovered member. Undefined once another member has joined. */
+const relative = Effect.fnUntraced(function*(self: MemberIdentity, isJoined: Effect.Effect<boolean>) {
+  if (self.record().formerClusters.length === 0) return undefined
+  let found: string | undefined
+  yield* Retry.until(Effect.gen(function*() {
+    if (yield* isJoined) return true
+    const answers = (yield* Bootstrap.probeListed(self)).flatMap(({ answer }) => Option.toArray(answer))
+    found = answers.filter((one) => one._tag === "Initialised").find((one) => prevails(self, one))?.clusterId
+    return found !== undefined
+  }))
+  return found
+})
+
+/**
+ * The old cluster prevails if it takes writes, and has this address: a copy that was recovered elsewhere may run. Of two recovered
+ * members, one that is alone stops. If both are alone, the first in the alphabet goes on, as after a restore.
+ */
+const prevails = ({ options, record }: MemberIdentity, other: Initialised): boolean => {
+  const { clusterId, formerClusters } = record()
+  const { members } = other.configuration
+  if (Option.contains(clusterId, other.clusterId)) return false
+  if (formerClusters.includes(other.clusterId)) {
+    return other.isLeader && members.some(({ peerAddress }) => peerAddress === options.peerAddress)
+  }
+  return other.formerClusters?.some((id) => formerClusters.includes(id)) === true &&
+    (members.length > 1 || other.name < options.name)
+}
 
 /** A cluster without a leader takes no writes, as when one member was not emptied for a restore. Only listed members can be asked. */
 const mayServe = (self: MemberIdentity, clusterId: string): Effect.Effect<boolean, never, Control.Control> =>
@@ -64,9 +98,14 @@ const hasBegunAlone = ({ founding, restored }: Record): boolean =>
 
 const stopped = (self: MemberIdentity, other: string): MemberStopped =>
   new MemberStopped({
-    message: `${dialledBy(self, other)}, but it has begun another cluster. To return to the first one, ${rejoin}. ` +
+    message: `${rivalOf(self, other)}, but it has begun another cluster. To return to the first one, ${rejoin}. ` +
       "To keep its own data instead, stop all members of that cluster, and run dkv recover on its data directory"
   })
+
+const rivalOf = (self: MemberIdentity, other: string): string =>
+  hasBegunAlone(self.record())
+    ? dialledBy(self, other)
+    : `${self.options.name} is listed with members of cluster ${other}, which continues the same data`
 
 const dialledBy = ({ options }: MemberIdentity, clusterId: string): string =>
   `cluster ${clusterId} has a member at ${options.peerAddress}, the address of ${options.name}`

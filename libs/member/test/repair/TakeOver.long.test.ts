@@ -189,6 +189,33 @@ describe("a take-over", () => {
       assert.match(why.message, /dkv-0 .* was dropped: dkv-1 has taken its cluster over.*remove its data directory/)
     }))
 
+  it.effect("stops the survivor if the lost members return and elect a leader while it is alone", () =>
+    Effect.gen(function*() {
+      const { disks, start } = yield* lost
+      yield* takeOver(disks[1]!)
+      const survivor = yield* start(1)
+      yield* until(isUp(survivor))
+      const { dkv } = yield* services(survivor)
+      yield* Effect.forEach([0, 2], start)
+      const why = yield* passing(Effect.flip(dkv.stopped))
+      assert.match(why.message, /dkv-1 is listed with members of cluster \w+, which continues the same data/)
+      assert.strictEqual(recordOf(disks[1]!).rivalCluster, Option.getOrThrow(recordOf(disks[0]!).clusterId))
+    }))
+
+  it.effect("of two survivors leaves one cluster", () =>
+    Effect.gen(function*() {
+      const { disks, start } = yield* lost
+      for (const at of [0, 1]) yield* takeOver(disks[at]!)
+      const second = yield* start(1)
+      yield* until(isUp(second))
+      const { dkv } = yield* services(second)
+      const first = yield* start(0)
+      yield* until(isUp(first))
+      assert.include((yield* passing(Effect.flip(dkv.stopped))).message, "continues the same data")
+      yield* TestClock.adjust("10 seconds")
+      yield* passing((yield* services(first)).client.put("k", "later"))
+    }))
+
   it.effect("does not stop members that find a quorum of the old cluster, with or without a leader", () =>
     Effect.gen(function*() {
       const { disks, start } = yield* lost
