@@ -124,7 +124,7 @@ const layerStore = <E, R>(
 const run = Effect.fnUntraced(function*(options: MemberOptions.FullOptions, self: MemberIdentity.MemberIdentity) {
   const node = yield* RaftNode.RaftNode
   yield* Effect.addFinalizer(() => handOver(node, options.electionTimeoutMillis))
-  if (options.disableAuth === true) yield* Effect.forkScoped(DisableAuth.run)
+  yield* DisableAuth.start(self, options.disableAuth === true)
   return Dkv.of({
     name: options.name,
     get memberId() {

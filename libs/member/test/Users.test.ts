@@ -32,11 +32,12 @@ const secured = Effect.gen(function*() {
     { _tag: "Enable" }
   ]
   for (const change of changes) yield* passing(client.changeAccess(change))
-  const again = Effect.gen(function*() {
-    yield* stop(members[0])
-    const member = yield* start("dkv-0", list, { disk, disableAuth: true })
-    yield* until(isUp(member))
-    return yield* services(member)
+  let first = members[0]
+  const again = Effect.fnUntraced(function*(disableAuth: boolean) {
+    yield* stop(first)
+    first = yield* start("dkv-0", list, { disk, disableAuth })
+    yield* until(isUp(first))
+    return yield* services(first)
   })
   return { again, all: yield* Effect.forEach(members, services), client }
 })
@@ -99,8 +100,25 @@ describe("with authorization on", () => {
       const { again, all } = yield* secured
       const { present } = all[1]!.kv.accounts!
       yield* until(Effect.sync(() => present()?.isEnabled === true))
-      yield* again
+      yield* again(true)
       yield* until(Effect.sync(() => present()?.isEnabled === false))
       assert.isTrue(present()!.users.has("ann"))
+    }))
+
+  it.effect("a disableAuth that is left in the settings does not turn it off at a restart", () =>
+    Effect.gen(function*() {
+      const { again, all } = yield* secured
+      const { client, kv } = all[1]!
+      const { present } = kv.accounts!
+      const isOff = Effect.sync(() => present()?.isEnabled === false)
+      yield* again(true)
+      yield* until(isOff)
+      yield* passing(client.changeAccess({ _tag: "Enable" }))
+      yield* again(true)
+      yield* passing(Effect.sleep("20 seconds"))
+      assert.isFalse(yield* isOff)
+      yield* again(false)
+      yield* again(true)
+      yield* until(isOff)
     }))
 })

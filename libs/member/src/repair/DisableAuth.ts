@@ -1,10 +1,33 @@
 /** Turns authorization off, for a cluster to which no user can log in as root any more. */
 import { Kv } from "@dkv/kv"
-import { Effect } from "effect"
+import { Effect, type Scope, Struct } from "effect"
+import type { MemberIdentity } from "../identity/MemberIdentity.ts"
+import type { MemberRecordError } from "../identity/MemberRecord.ts"
 import * as Limits from "../Limits.ts"
 
+/**
+ * The setting works once. It may stay in a unit or a `.env`, and a restart after a crash must not open the cluster again. A start
+ * without it lets it work anew.
+ */
+export const start = Effect.fnUntraced(function*(
+  self: MemberIdentity,
+  isAsked: boolean
+): Effect.fn.Return<void, MemberRecordError, Kv.Kv | Scope.Scope> {
+  const isUsed = self.record().hasDisabledAuth === true
+  if (isAsked && isUsed) {
+    return yield* Effect.logWarning(
+      "--disable-auth was used at an earlier start, and has no effect now: to use it again, first start this member without it"
+    )
+  }
+  if (isUsed) yield* self.update(Struct.omit(["hasDisabledAuth"]))
+  if (!isAsked) return
+  // This comes first, so that a crash leaves the cluster closed.
+  yield* self.update((record) => ({ ...record, hasDisabledAuth: true }))
+  yield* Effect.forkScoped(run)
+})
+
 /** Repeats it until the cluster has accepted it. */
-export const run: Effect.Effect<void, never, Kv.Kv> = Effect.gen(function*() {
+const run: Effect.Effect<void, never, Kv.Kv> = Effect.gen(function*() {
   const { accounts } = yield* Kv.Kv
   if (accounts === undefined) return
   while (true) {
