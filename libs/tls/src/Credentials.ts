@@ -2,6 +2,7 @@
  * The certificate of one side of a connection, and the authorities that it trusts for the other side. They come from files,
  * which are read again when they change. A change that cannot be used is reported, and the files before it stay in use.
  */
+import * as Printable from "@dkv/base/Printable"
 import { Clock, Effect, FileSystem, Option, Result } from "effect"
 import type { Scope } from "effect"
 import * as Tls from "node:tls"
@@ -142,6 +143,12 @@ const contentOf = Effect.fnUntraced(function*(fileSystem: FileSystem.FileSystem,
   const path = files[key]
   if (path === undefined) return undefined
   const name = nameOf(files, key)
+  // The error of the file system would repeat the key.
+  if (Printable.withoutKeys(path) !== path) {
+    return yield* new TlsError({
+      message: `${Printable.withoutKeys(name)} cannot be read: save it, and name that file`
+    })
+  }
   const unreadable = (cause: unknown) =>
     new TlsError({ message: `${name} cannot be read: name an existing file that this user may read`, cause })
   const { size } = yield* Effect.mapError(fileSystem.stat(path), unreadable)

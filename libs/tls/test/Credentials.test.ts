@@ -3,6 +3,8 @@ import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
+import * as Fs from "node:fs"
+import { inspect } from "node:util"
 import * as Certificate from "../src/Certificate.ts"
 import * as Credentials from "../src/Credentials.ts"
 import * as Der from "../src/Der.ts"
@@ -12,6 +14,17 @@ import * as Foreign from "./foreign.ts"
 
 /** OpenSSL reads it, but does not use it. */
 const weak = () => Foreign.make({ name: "weak", keys: Foreign.keysOf("RSA-512") })
+
+it.effect("an error does not repeat a key that was given in place of its file", () =>
+  Effect.gen(function*() {
+    const authority = yield* Certificate.makeAuthority({ name: "a" })
+    const own = yield* Certificate.issue(authority, { name: "m", use: "both" })
+    const files = save(yield* directory, "m", own)
+    const key = Fs.readFileSync(files.keyFile, "utf8")
+    const error = yield* Effect.flip(Credentials.make({ ...files, keyFile: key }))
+    assert.include(error.message, "not its name")
+    assert.notInclude(inspect(error, { depth: 9 }), key.split("\n")[1]!)
+  }).pipe(Effect.provide(NodeFileSystem.layer)))
 
 describe("changed files", () => {
   it.effect("are used after a certificate that OpenSSL refuses, which the log explains", () =>

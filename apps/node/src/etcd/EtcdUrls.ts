@@ -1,5 +1,6 @@
 /** Turns etcd's lists of URLs into the addresses of a member. Their schemes must fit its certificates. */
 import { Address, type MemberConfig } from "@dkv/member"
+import { UrlText } from "@dkv/member/internal/start"
 import { Result } from "effect"
 import { UsageError } from "../Settings.ts"
 import type { Given } from "./EtcdArguments.ts"
@@ -26,7 +27,8 @@ interface Url {
   readonly from: string
 }
 
-export const wrong = (message: string): Result.Result<never, UsageError> => Result.fail(new UsageError({ message }))
+export const wrong = (message: string): Result.Result<never, UsageError> =>
+  Result.fail(new UsageError({ message: UrlText.withoutLogins(message) }))
 
 const parse = ({ from, text }: Typed): Result.Result<Url, UsageError> => {
   const [, scheme = "unix", rest = text] = /^(https?|ssh):\/\/(.*?)\/?$/.exec(text) ?? []
