@@ -43,6 +43,7 @@ export const read = <E, R>(
     const check = (losses: ReadonlyArray<Loss>) => Effect.mapError(Effect.fromResult(refuse(losses, ignored)), failed)
     return documentsOf(input, source).pipe(
       Stream.tap((json) => check(isObject(json) && isPartial(json) ? [partial] : [])),
+      Stream.tap((json) => check(isObject(json) && lacksValues(json) ? [keysOnly] : [])),
       Stream.flatMap((json) =>
         Stream.fromIterable([isObject(json) && "header" in json ? json.kvs ?? [] : json].flat())
       ),
@@ -60,6 +61,10 @@ const failed = (message: string): Failure => Failure.of(ExitCode.failed, message
 
 /** With `--count-only`, there is a count but no key. */
 const isPartial = (json: Fields): boolean => json.more === true || (Number(json.count) > 0 && !("kvs" in json))
+
+/** One of several documents. Single records can be judged only together, at the end. */
+const lacksValues = ({ kvs }: Fields): boolean =>
+  Array.isArray(kvs) && kvs.length > 0 && kvs.every((kv) => isObject(kv) && !("value" in kv))
 
 const partial: Loss = {
   name: "more",

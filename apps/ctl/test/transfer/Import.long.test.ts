@@ -148,6 +148,13 @@ describe("exports of other stores", () => {
       assert.include((yield* imported(long)).error, "add --format etcd")
     }))
 
+  it.effect("a document of etcd without values is refused, also beside one that has values", () =>
+    Effect.gen(function*() {
+      const { error, rows } = yield* imported(jsonLines([etcd, { ...etcd, kvs: [kvs[1]] }]), "--format=etcd")
+      assert.include(error, "--keys-only")
+      assert.deepStrictEqual(rows, {})
+    }))
+
   it.effect("what would be lost is refused, until --ignore names it", () =>
     Effect.gen(function*() {
       const cases: ReadonlyArray<readonly [format: string, json: unknown, warning: RegExp]> = [
