@@ -177,3 +177,6 @@ export const shownKeyBytesMax = 200
 
 /** The different stacks below the steps of a run, or below a list of failed messages. JSON has all. */
 export const shownStacksMax = 5
+
+/** For git to answer whether it ignores a file. After that, the file counts as outside a repository. */
+export const gitMillis = 5_000

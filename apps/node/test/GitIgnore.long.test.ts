@@ -22,3 +22,23 @@ it.live("git takes no data, backup or SSH key that a member or an agent writes, 
       ["copies/.gitignore", "ssh/.gitignore", "ssh/authorized_keys", "ssh/id_rsa.pub"]
     )
   }))
+
+it.live("git takes no private key, key ring or backup that dkvctl writes", () =>
+  Effect.gen(function*() {
+    const { member, path, run, serve } = yield* place
+    yield* run("dkvctl gossip keygen keys/[early]")
+    const before = Git.wouldAdd(path("."))
+    assert.deepStrictEqual(before.filter((name) => name.startsWith("keys/")), [
+      "keys/.gitignore",
+      "keys/[early]_key.pem"
+    ])
+    yield* serve(member)
+    yield* run("dkvctl gossip keygen late")
+    yield* run("dkvctl gossip keyring create")
+    for (const name of ["monday.dkv", "tuesday.dkv", "snapshot.db"]) yield* run(`dkvctl backup save ${name}`)
+    assert.deepStrictEqual(Git.wouldAdd(path(".")).filter((name) => !before.includes(name)), [
+      ".gitignore",
+      "late_key.pem"
+    ])
+    assert.notInclude(Fs.readFileSync(path(".gitignore"), "utf8"), "tuesday")
+  }))

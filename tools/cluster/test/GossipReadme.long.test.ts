@@ -1,10 +1,11 @@
 import * as FreePorts from "@dkv/testing/FreePorts"
+import * as Git from "@dkv/testing/Git"
 import { NodeServices } from "@effect/platform-node"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { spawn, spawnSync } from "node:child_process"
 import { once } from "node:events"
-import { readdirSync, readFileSync } from "node:fs"
+import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { makePlan, temporaryDirectory } from "./Runner.ts"
 
@@ -25,6 +26,9 @@ const startCluster = Effect.fnUntraced(function*(cwd: string, args: ReadonlyArra
 it.live("the gossip session of the manual works on three members", () =>
   Effect.gen(function*() {
     const cwd = yield* temporaryDirectory
+    const ignored = readFileSync(join(clone, ".gitignore"), "utf8")
+    writeFileSync(join(cwd, ".gitignore"), ignored)
+    const before = Git.wouldAdd(cwd)
     const port = (yield* FreePorts.take(6))[0]!
     const { clientPort, peerPort } = (yield* makePlan(cwd)).options
     const places = [
@@ -55,6 +59,6 @@ it.live("the gossip session of the manual works on three members", () =>
     assert.deepEqual(results.map(({ status }) => status), [0, 0, 0, 0, 1], results.map(({ stderr }) => stderr).join())
     assert.strictEqual(results[3]!.stdout, "hello")
     assert.include(results[4]!.stderr, "may not write")
-    assert.include(readFileSync(join(clone, ".gitignore"), "utf8"), "\n/*.pem\n")
-    assert.deepEqual(readdirSync(cwd).filter((name) => !name.endsWith(".pem")), [".data"])
+    assert.deepEqual(Git.wouldAdd(cwd), before)
+    assert.strictEqual(readFileSync(join(cwd, ".gitignore"), "utf8"), ignored)
   }).pipe(Effect.scoped, Effect.provide(NodeServices.layer)))

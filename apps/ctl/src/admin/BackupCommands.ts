@@ -14,6 +14,7 @@ import * as Limits from "../Limits.ts"
 import { warn } from "../Log.ts"
 import * as Session from "../Session.ts"
 import * as CallDeadline from "../cluster/CallDeadline.ts"
+import * as Unversioned from "../terminal/Unversioned.ts"
 import * as WholeFile from "../terminal/WholeFile.ts"
 import { type UsageError, wrong } from "../UsageError.ts"
 import * as ClusterAnswers from "./ClusterAnswers.ts"
@@ -33,6 +34,12 @@ const read = (path: string) =>
   Effect.mapError(
     Effect.scoped(BackupFile.read(path, createHash("sha256"), () => Effect.void)),
     (error) => failed(`${path}: ${FileErrors.describe(error)}`)
+  )
+
+const keepOutOfGit = (path: string) =>
+  Effect.mapError(
+    Unversioned.backup(path),
+    (error) => failed(`git would take ${path}, and its .gitignore cannot be written: ${FileErrors.describe(error)}`)
   )
 
 const sizeText = (bytes: number): string =>
@@ -69,7 +76,7 @@ export const backupSave = Command.make(
       const write = WholeFile.write(
         path,
         counted(given.stale ? cluster.staleBackup : cluster.backup, (sum) => void (bytes = sum)),
-        read
+        (temporary) => Effect.tap(read(temporary), keepOutOfGit(path))
       )
       // A backup comes from one member. If that is lost, the client begins with another one.
       const about = yield* Effect.retry(write, {

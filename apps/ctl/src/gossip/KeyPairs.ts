@@ -30,7 +30,7 @@ export const generate = Effect.fnUntraced(function*(format: Format, typed: strin
   if (twin !== undefined) return yield* wrong(`two keys would be in ${twin}: give each its own name`)
   const pairs = all.map((files) => ({ files, entity: Entity.generate(type) }))
   yield* NewFiles.create(pairs.flatMap(({ entity, files }) => [
-    { path: files.private, text: Entity.toPem(entity), mode: 0o600 },
+    { path: files.private, text: Entity.toPem(entity), mode: 0o600, isSecret: true },
     { path: files.public, text: Entity.publicToPem(entity.publicKey), mode: 0o644 }
   ]))
   const rows = pairs.map(({ entity, files }) => [Entity.shortId(entity.publicKey.id), files.private, files.public])

@@ -24,7 +24,7 @@ export type Edit = (lines: Lines) => Effect.Effect<Lines, Failure>
 
 export const create = Effect.fnUntraced(function*({ format, path }: Target) {
   const key = yield* KeyRing.generate
-  yield* NewFiles.create([{ path, text: `${key}\n`, mode: 0o600 }])
+  yield* NewFiles.create([{ path, text: `${key}\n`, mode: 0o600, isSecret: true }])
   yield* Answer.printChange(format, answerOf([key]))
 })
 
