@@ -36,7 +36,7 @@ export const check = (
       readerOf(name) !== reader || known.includes(name) || ofAll.includes(name) ||
       isFromKubernetes(name, variable.value)
     ) continue
-    const meant = meantBy(name, reader, known)
+    const meant = meantBy(name, reader, known) ?? synonymOf(name, reader, known, isGiven)
     if (name.startsWith("\ufeff")) refusals.push(withMark(name))
     else if (isAboutSecurity(name) || (meant !== undefined && !isGiven(meant))) {
       refusals.push(refusalOf(name, variable, meant))
@@ -77,6 +77,28 @@ const meantBy = (name: string, reader: Reader, known: ReadonlyArray<string>): st
   return own.find((each) => endOf(each) === found) ?? own.find((each) => hasSameWords(each, name))
 }
 
+/** What other programs call the settings that choose the data. The last names of a row replace the first one. */
+const synonyms: ReadonlyArray<readonly [Reader, pattern: RegExp, ...settings: Array<string>]> = [
+  ["member", /^(?:DATA|(?:DATA|DB|STORAGE|STORE)(?:DIR|DIRECTORY|FOLDER|PATH))$/, "DKV_DATA_DIR"],
+  ["member", /^BACKUPS?(?:|EVERY|FREQUENCY|PERIOD|SCHEDULE|CRON)$/, "DKV_BACKUP_INTERVAL"],
+  ["member", /^BACKUPS?(?:FOLDER|PATH|LOCATION)$/, "DKV_BACKUP_DIR"],
+  ["member", /^(?:INITIAL|CLUSTER)*(?:PEERS|MEMBERS|NODES|SEEDS)$/, "DKV_INITIAL_CLUSTER", "DKV_JOIN"],
+  ["member", /^JOIN(?:ADDR|ADDRESS|URL|CLUSTER)$/, "DKV_JOIN", "DKV_INITIAL_CLUSTER"],
+  ["client", /^(?:HOST|ADDR|ADDRESS|URL|SERVER)S?$/, "DKVCTL_ENDPOINT"]
+]
+
+/** Undefined if the setting has a value. A script may then have made its flag from this variable. */
+const synonymOf = (
+  name: string,
+  reader: Reader,
+  known: ReadonlyArray<string>,
+  isGiven: (name: string) => boolean
+): string | undefined => {
+  const end = lettersOf(name).replace(prefixes[reader], "")
+  const [, , ...settings] = synonyms.find(([of, pattern]) => of === reader && pattern.test(end)) ?? []
+  return settings.some(isGiven) ? undefined : settings.find((setting) => known.includes(setting))
+}
+
 /** In any order, and in short or in full: `DKV_DIR_DATA` and `DKV_DATA_DIRECTORY` have the words of `DKV_DATA_DIR`. */
 const hasSameWords = (one: string, other: string): boolean => {
   const ours = wordsOf(one)
@@ -89,7 +111,8 @@ const wordsOf = (name: string): ReadonlyArray<string> => (name.toUpperCase().mat
 
 /** Other programs have many names for these settings, such as `TLS_CERT` and `CA_FILE`. */
 export const isAboutSecurity = (name: string): boolean =>
-  /(?<![a-z])(?:(?:ca)?cert[a-z]*|m?tls|ssl|ssh|ca|crls?|auth|keyring)(?![a-z])/i.test(name)
+  /(?<![a-z])(?:(?:ca)?cert[a-z]*|m?tls|ssl|ssh|ca|crls?|auth|keyring|secure|encrypt[a-z]*|root_password)(?![a-z])/i
+    .test(name)
 
 /**
  * For a service named `dkv`, Kubernetes sets `DKV_SERVICE_HOST`, `DKV_PORT=tcp://…`, `DKV_PORT_3000_TCP_ADDR` and

@@ -1,7 +1,11 @@
 import { assert, it } from "@effect/vitest"
 import * as UnknownVariables from "../src/UnknownVariables.ts"
 
-const known = ["DKV_NAME", "DKV_DATA_DIR", "DKV_CERTS_DIR", "DKV_BACKUP_DIR", "DKV_INSECURE", "DKVCTL_ENDPOINT"]
+const known = ["DKV_NAME", "DKV_DATA_DIR", "DKV_CERTS_DIR", "DKV_BACKUP_DIR", "DKV_INSECURE", "DKVCTL_ENDPOINT"].concat(
+  "DKV_BACKUP_INTERVAL",
+  "DKV_INITIAL_CLUSTER",
+  "DKV_JOIN"
+)
 
 const check = (env: Record<string, string>, reader: UnknownVariables.Reader = "member") =>
   UnknownVariables.check(
@@ -19,6 +23,12 @@ it.each([
   ["DVK_CERTS_DIR", "DKV_CERTS_DIR"],
   ["set DKV_NAME", "DKV_NAME"],
   ["\ufeffDKV_NAME", "DKV_NAME"],
+  ["DKV_DATA_PATH", "DKV_DATA_DIR"],
+  ["DKV_BACKUP_EVERY", "DKV_BACKUP_INTERVAL"],
+  ["DKV_PEERS", "DKV_INITIAL_CLUSTER"],
+  ["DKV_JOIN_ADDRESS", "DKV_JOIN"],
+  ["DKV_ROOT_PASSWORD", "security"],
+  ["DKV_ENCRYPTION_KEY", "security"],
   ["DKV_TLS_CERT", "security"],
   ["DKV_CLIENT_CERT_AUTH", "security"]
 ])("%s is refused", (name, advice) => assert.include(check({ [name]: "a" }).refusal, advice))
@@ -45,4 +55,10 @@ it("each reader checks only its own prefix, and not what Kubernetes sets for a s
   }
   assert.deepStrictEqual(check(env), { refusal: undefined, warnings: [] })
   assert.include(check(env, "client").refusal, "did you mean DKVCTL_ENDPOINT?")
+})
+
+it("another program's name for a setting is refused only while that setting has no value", () => {
+  assert.include(check({ DKVCTL_HOST: "a" }, "client").refusal, "did you mean DKVCTL_ENDPOINT?")
+  assert.isUndefined(check({ DKVCTL_HOST: "a", DKVCTL_ENDPOINT: "a" }, "client").refusal)
+  assert.isUndefined(check({ DKV_PEERS: "a", DKV_JOIN: "a" }).refusal)
 })
