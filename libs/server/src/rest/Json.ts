@@ -174,7 +174,9 @@ const lifetimeOf = (json: typeof KeyApi.Content.Type): Read<Pick<Put, "lease" | 
   }
   const ttl = Math.ceil(millisOf(json.ttl) / 1000)
   if (ttl === 0) return refuse("ttl is 0: leave it out to keep the key")
-  return Effect.succeed(lease === undefined || isOfTtl ? { ttl } : { lease })
+  return lease === undefined || isOfTtl
+    ? Effect.succeed({ ttl })
+    : refuse("a key has a lease or a ttl, but not both: leave one out")
 }
 
 export const leaseMillisOf = ({ ttl, ttlMillis }: typeof KeyApi.Grant.Type): Read<number> => {

@@ -82,7 +82,7 @@ export const Content = Schema.Struct({
   ...bytes("value"),
   lease: optional(LeaseOfKey, "The key is deleted when this lease ends. 0: no lease"),
   wideLease,
-  ttl: optional(Time, "The key is deleted after this time. Ignored if a lease is given"),
+  ttl: optional(Time, "The key is deleted after this time. Not together with a lease"),
   keepValue: optional(Schema.Boolean, "In place of a value: the key keeps its value. It must exist"),
   keepLease,
   createRevision: ignored,

@@ -83,13 +83,16 @@ onBothVersions((test) => {
     assert.isEmpty((await ok("GET /v1/access")).roles[0].permissions)
   })
 
-  test("a put with a lease and a ttl takes the lease", async ({ ok }) => {
+  test("a put with a lease and a ttl is refused, so that no key outlives its ttl", async ({ ask, ok }) => {
     await ok("POST /v1/leases", { id: 7, ttl: "1h" })
-    const both = { value: "1", lease: 7, ttl: "2h" }
-    await ok("PUT /v1/kv/body", both)
-    await ok("PUT /v1/kv/query?raw&lease=7&ttl=2h", "1")
-    await ok("POST /v1/txn", { then: [{ put: { key: "step", ...both } }] })
-    expect((await ok("GET /v1/kv")).kvs).toMatchObject([{ lease: 7 }, { lease: 7 }, { lease: 7 }])
+    const both = { value: "1", lease: 7, ttl: "2s" }
+    const answers = [
+      await ask("PUT /v1/kv/body", both),
+      await ask("PUT /v1/kv/query?raw&lease=7&ttl=2s", "1"),
+      await ask("POST /v1/txn", { then: [{ put: { key: "step", ...both } }] })
+    ]
+    for (const { json } of answers) assert.include(json.message, "a lease or a ttl, but not both")
+    expect((await ok("GET /v1/kv")).kvs).toEqual([])
   })
 
   test("a mistake is explained with its field, its step and an example", async ({ ask, ok }) => {
