@@ -574,6 +574,20 @@ describe("the application", () => {
   })
 })
 
+test("a new permission keeps one that the page did not show when its dialog opened", async ({ go, page }) => {
+  await stage.rest("POST /v1/roles", { name: "late" })
+  await go("users")
+  await page.getByTitle("Add a permission to late").click()
+  await stage.rest("POST /v1/roles/late/grant", { kind: "read", prefix: "late/" })
+  await page.getByLabel("Allow").selectOption("write")
+  await page.getByLabel("Prefix or key").fill("late/")
+  await confirm(page)
+  expect((await stage.rest("GET /v1/access")).roles).toContainEqual({
+    name: "late",
+    permissions: [{ kind: "readwrite", prefix: "late/" }]
+  })
+})
+
 test("users and roles are changed, and authorization is turned off and on", async ({ go, logIn, page }) => {
   const act = async (title: string, fields: Readonly<Record<string, string>> = {}) => {
     await page.getByTitle(title, { exact: true }).click()

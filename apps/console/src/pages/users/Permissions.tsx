@@ -2,7 +2,7 @@
 import type { JSX } from "preact"
 import * as Rest from "../../api/Rest.ts"
 import { boundsOf } from "../../api/Rights.ts"
-import type { Permission } from "../../api/Types.ts"
+import type { Answer, Permission } from "../../api/Types.ts"
 import { Action } from "../../ui/Action.tsx"
 import { Choice, Field } from "../../ui/Form.tsx"
 import { Badge, Name } from "../../ui/Parts.tsx"
@@ -67,9 +67,7 @@ export const Permissions = (
   )
 
 /** A role has one permission for the same keys, and a grant replaces it. So Write on top of Read is sent as both. */
-export const GrantPermission = (
-  { permissions, role }: { readonly permissions: ReadonlyArray<Permission>; readonly role: string }
-): JSX.Element => (
+export const GrantPermission = ({ role }: { readonly role: string }): JSX.Element => (
   <Action
     label="Add permission"
     title={`Add a permission to ${role}`}
@@ -82,6 +80,9 @@ export const GrantPermission = (
       }
       const field = range === "key" ? "key" : "prefix"
       const wanted = JSON.stringify(boundsOf({ kind: "read", [field]: text }))
+      // The page may not yet show a permission that was just added.
+      const { roles } = await Rest.get<Answer<"access", "list">>("access")
+      const permissions = roles.find(({ name }) => name === role)?.permissions ?? []
       const isSecond = permissions.some((other) => JSON.stringify(boundsOf(other)) === wanted && other.kind !== kind)
       return Rest.change("POST", Rest.path`roles/${role}/grant`, { kind: isSecond ? "readwrite" : kind, [field]: text })
     }}

@@ -125,10 +125,10 @@ const Roles = ({ roles }: Pick<Access, "roles">): JSX.Element => (
         Role: ({ name }) => <Name text={name} />,
         Permissions: ({ name, permissions }) =>
           name === "root" ? "Everything" : <Permissions role={name} permissions={permissions} />,
-        Actions: ({ name, permissions }) =>
+        Actions: ({ name }) =>
           name !== "root" && (
             <>
-              <GrantPermission role={name} permissions={permissions} />
+              <GrantPermission role={name} />
               <Action
                 label="Delete"
                 title={`Delete the role ${name}`}
