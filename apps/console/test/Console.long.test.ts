@@ -431,6 +431,16 @@ test("a revoked lease gives its lock to the next in the queue", async ({ go, pag
   await page.getByRole("row", { name: /Holder.*web-2/ }).waitFor()
 })
 
+test("the search for a lease explains an id that is no decimal number of 64 bits", async ({ go, page }) => {
+  for (const id of ["694d7a3b1c2e0f05", "..", String(2n ** 63n)]) {
+    await go(`coordination?view=leases&lease=${id}`)
+    await page.getByRole("heading", { name: `Lease ${id}` }).waitFor()
+    await see(page, "This is no id of a lease")
+  }
+  await go(`coordination?view=leases&lease=${-(2n ** 63n)}`)
+  await see(page, "There is no such lease")
+})
+
 test("a Secret of Kubernetes is hidden in each view until it is asked for", async ({ go, page }) => {
   for (const view of ["form=text", "view=history"]) {
     await go(`keys?key=/registry/secrets/shop/bank&${view}`)

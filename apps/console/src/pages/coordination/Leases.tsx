@@ -1,7 +1,7 @@
 /** Leases with their keys, and the time that they have left. */
 import type { JSX } from "preact"
 import * as Address from "../../api/Address.ts"
-import { isTimeToLive } from "../../api/Leases.ts"
+import { isId, isTimeToLive } from "../../api/Leases.ts"
 import { useLive, useRest } from "../../api/Live.ts"
 import * as Rest from "../../api/Rest.ts"
 import type { Answer } from "../../api/Types.ts"
@@ -69,7 +69,7 @@ export const Lease = (
   const id = typed.trim()
   const live = useLive(
     `lease ${id} ${after}`,
-    async () => Rest.ifFound(Rest.get<Details>(Rest.path`leases/${id}`, { after }))
+    async () => isId(id) ? Rest.ifFound(Rest.get<Details>(Rest.path`leases/${id}`, { after })) : undefined
   )
   const revoke = live.reading?.data && !isTimeToLive(live.reading.data.id) && (
     <Action
@@ -95,7 +95,9 @@ export const Lease = (
     >
       <Current live={live}>
         {(lease) =>
-          lease === undefined ?
+          !isId(id) ?
+            <Empty>This is no id of a lease. An id is a decimal number, but etcdctl prints it in hex.</Empty> :
+            lease === undefined ?
             <Empty>There is no such lease. It may have ended.</Empty> :
             isTimeToLive(lease.id) ?
             <Empty>This is no lease: it stands for a time to live. The page of a key shows when it expires.</Empty> :
