@@ -157,6 +157,8 @@ describe("a user", () => {
     await press(page, "Save or overwrite")
     await see(page, "The key is saved")
     assert.strictEqual((await stored("drop/a")).version, 1)
+    await page.getByLabel("Value", { exact: true }).fill("not saved")
+    await see(page, "its value is overwritten")
   }, loggedOut)
 
   it("cannot get a name that no URL can have", async (context) => {

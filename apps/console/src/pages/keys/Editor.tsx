@@ -28,14 +28,14 @@ export const Editor = ({ base: given, isNew, me, name, onCancel, onSaved }: Prop
   )
   const [edit, setEdit] = useState(first)
   const { base, draft } = edit
+  /** The edit that was written without a check. The user cannot open its key. */
+  const [written, setWritten] = useState<Unsaved.Edit>()
   const change = (changes: Partial<Unsaved.Edit>): void => {
     Unsaved.set(name, isNew, { ...edit, ...changes })
     setEdit({ ...edit, ...changes })
   }
   const setDraft = (draft: Draft.Draft): void => change({ draft })
   const isUnchecked = (key: string): boolean => Rights.may(me, "write", key) && !Rights.may(me, "read", key)
-  /** The key that was written without a check. The user cannot open it. */
-  const [written, setWritten] = useState<string>()
   /** Only its own button overwrites, so that a second Enter cannot. */
   const isForced = useRef(false)
   const [conflict, setConflict] = useState<{ readonly key: string; readonly present: Keys.Version | undefined }>()
@@ -65,7 +65,7 @@ export const Editor = ({ base: given, isNew, me, name, onCancel, onSaved }: Prop
     if (isUnchecked(key)) {
       await Keys.writeUnchecked(key, value)
       Unsaved.set(name, isNew, undefined)
-      return setWritten(key)
+      return setWritten(edit)
     }
     const outcome = await Keys.write(key, expected, value)
     if (!outcome.isDone) return setConflict({ key, present: outcome.present })
@@ -102,8 +102,8 @@ export const Editor = ({ base: given, isNew, me, name, onCancel, onSaved }: Prop
     >
       {isNew && <Field label="Key" name="key" initial={first.key} onText={(key) => change({ key })} />}
       {isUnchecked(edit.key) && (
-        <Notice tone={written === edit.key ? "good" : "warning"}>
-          {written === edit.key
+        <Notice tone={written === edit ? "good" : "warning"}>
+          {written === edit
             ? "The key is saved. You may not read it."
             : "You may not read this key. If it exists, its value is overwritten."}
         </Notice>
