@@ -71,6 +71,9 @@ it.skipIf(process.platform !== "linux")(
         expect((await run("dkvctl member-list")).match(/voter|learner/g)).toEqual(hosts.map(() => "voter"))
       )
 
+    // A project of `dkv init` has several files.
+    Fs.writeFileSync(site.pathOf(Site.own, "team.ts"), "")
+    Fs.appendFileSync(site.pathOf(Site.own, "main.ts"), `import "./team.ts"\n`)
     await follow("Three replicas")
     await countsTo(1, 0)
     Fs.writeFileSync(site.pathOf(Site.own, "web.ts"), caller)
