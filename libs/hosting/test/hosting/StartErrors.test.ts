@@ -1,7 +1,10 @@
 // @effect-diagnostics asyncFunction:off
+import { Client } from "@dkv/client"
 import { afterEach, expect, it, vi } from "@effect/vitest"
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
+import { Effect, Layer } from "effect"
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
+import * as Actors from "../../src/Actors.ts"
 import { actor, connect, serve } from "../../src/promise.ts"
 
 const actors = [actor("Counter", { initial: 0, calls: { add: (self) => ++self.state } })]
@@ -21,7 +24,25 @@ it("Bun gets a message in place of a crash", async ({ onTestFinished }) => {
   await expect(serve({ actors, dataDirectory })).rejects.toThrow("Bun cannot keep a data directory")
 })
 
-it("a runner on a Node without the helpers of iterators gets a warning", async ({ onTestFinished }) => {
+it("a runner refuses Node 24.12 before it makes a store, and a caller does not", async ({ onTestFinished }) => {
+  const before = Object.getOwnPropertyDescriptor(process.versions, "node")!
+  const folder = mkdtempSync(`${tmpdir()}/dkv-old-node-`)
+  Object.defineProperty(process.versions, "node", { value: "24.12.0" })
+  onTestFinished(() => {
+    Object.defineProperty(process.versions, "node", before)
+    rmSync(folder, { recursive: true })
+  })
+  const refusal = /Node 24\.12\.0 cannot run .* endless recursion .* 24\.13/
+  await expect(serve({ actors, dataDirectory: `${folder}/data` })).rejects.toThrow(refusal)
+  expect(readdirSync(folder)).toEqual([])
+
+  const start = <A, E>(layer: Layer.Layer<A, E, Client.Client>) =>
+    Effect.runPromise(Layer.launch(Layer.provide(layer, Layer.succeed(Client.Client, {} as never))))
+  await expect(start(Actors.layer({ address: "localhost:1", leaseTtl: -1 }))).rejects.toThrow(refusal)
+  await expect(start(Actors.layerCaller({ leaseTtl: -1 }))).rejects.toThrow("leaseTtl")
+})
+
+it("a caller on a Node without the helpers of iterators gets a warning", async ({ onTestFinished }) => {
   const before = Object.getOwnPropertyDescriptor(globalThis, "Iterator")!
   Reflect.deleteProperty(globalThis, "Iterator")
   onTestFinished(() => void Object.defineProperty(globalThis, "Iterator", before))

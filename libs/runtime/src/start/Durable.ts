@@ -15,6 +15,7 @@ import { Layout } from "../storage/Layout.ts"
 import * as ClusterTls from "./ClusterTls.ts"
 import * as DefaultAddress from "./DefaultAddress.ts"
 import * as HeapFlags from "./HeapFlags.ts"
+import * as NodeVersion from "./NodeVersion.ts"
 import * as AvailableMemory from "./AvailableMemory.ts"
 import { overTcp } from "./TcpLayers.ts"
 import * as StaleLeases from "./StaleLeases.ts"
@@ -60,6 +61,8 @@ export const noMember: OpenMember = ({ dataDirectory }) =>
 
 export const runner = (given: StoreLocation.DurableOptions, openMember: OpenMember): Durable =>
   unwrap(Effect.gen(function*() {
+    // `overTcp` checks it too, but only after the member has opened its data.
+    yield* NodeVersion.check
     yield* StoreLocation.check(given, StoreLocation.durableFields)
     yield* UnusedVariables.checkRunner
     const store = yield* StoreLocation.storeOf(given)

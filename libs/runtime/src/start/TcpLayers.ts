@@ -7,6 +7,7 @@ import * as Security from "../network/Security.ts"
 import * as Tcp from "../network/Tcp.ts"
 import { type CallerOptions, check, flag, isInsecure } from "../Options.ts"
 import * as AvailableMemory from "./AvailableMemory.ts"
+import * as NodeVersion from "./NodeVersion.ts"
 import * as Runtime from "./Runtime.ts"
 
 export const overTcp = (
@@ -15,9 +16,8 @@ export const overTcp = (
   ofCluster?: Security.OfCluster
 ): Layer.Layer<Runtime.Services, ActorsError, Client.Client> =>
   Layer.effectContext(Effect.gen(function*() {
+    if (isRunner) yield* NodeVersion.check
     if (!("Iterator" in globalThis)) yield* Effect.logWarning(`actors and workflows can fail. ${Runtimes.tooOld}`)
-    const ofHooks = isRunner ? Runtimes.warningOfHooks(process.versions) : undefined
-    if (ofHooks !== undefined) yield* Effect.logWarning(ofHooks)
     const memory = options.memory ?? Math.max(AvailableMemory.availableBytes(), MemoryShare.bytesMin)
     const checked = yield* Effect.fromResult(check({ ...options, memory }, isRunner))
     const refusal = checked.runner && Security.refusalToListen(checked.runner.listen, options.tls, ofCluster)
