@@ -10,8 +10,8 @@ const { constants } = require("node:os")
 const { join } = require("node:path")
 const { pathToFileURL } = require("node:url")
 
-/** The commands would crash on an older Node. `engines` in package.json asks for a later one, for the sake of runners. */
-const oldestNode = "22.19.0"
+/** The lowest version of `engines.node` in the root's package.json. A test keeps them equal. */
+const oldestNode = "22.22.0"
 
 const isSupported = (version) => {
   const [major, minor] = version.split(".").map(Number)

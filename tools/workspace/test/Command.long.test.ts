@@ -8,7 +8,7 @@ import { fileURLToPath } from "node:url"
 
 const tool = dirname(dirname(fileURLToPath(import.meta.url)))
 const workspace = dirname(dirname(tool))
-const { isSupported } = createRequire(import.meta.url)("../start.cjs")
+const { isSupported, oldestNode } = createRequire(import.meta.url)("../start.cjs")
 
 /** Simulates a Node before 22.15, which cannot replace its process. */
 const older = ["--import", "data:text/javascript,delete process.execve"]
@@ -143,13 +143,15 @@ describe("commands of a clone", () => {
 })
 
 describe("the oldest Node", () => {
-  it("of the manifest runs the commands", () => {
+  it("is the same for the commands, the manifest and the README", () => {
     const { engines } = JSON.parse(readFileSync(join(workspace, "package.json"), "utf8"))
-    assert.isTrue(engines.node.match(/[\d.]+/g).every(isSupported))
+    assert.strictEqual(oldestNode, /[\d.]+/.exec(engines.node)![0])
+    const readme = readFileSync(join(workspace, "README.md"), "utf8")
+    assert.deepStrictEqual(readme.match(/Node \d+\.\d+/g), [`Node ${oldestNode.replace(/\.0$/, "")}`])
   })
 
   it("is compared as a number", () => {
-    const versions = ["20.20.2", "22.9.0", "22.18.9", "22.19.0", "22.100.0", "23.0.0", "100.0.0"]
+    const versions = ["20.20.2", "22.9.0", "22.21.9", "22.22.0", "22.100.0", "23.0.0", "100.0.0"]
     assert.deepStrictEqual(versions.map(isSupported), [false, false, false, true, true, true, true])
   })
 })
