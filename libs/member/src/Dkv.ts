@@ -67,7 +67,7 @@ export const layer = <E, R>(
     const listening = Effect.raceFirst(FormerCluster.listen(self), Deferred.await(self.initialised))
     const joining = (isListed ? listening : Effect.void).pipe(
       Effect.andThen(RestoreStart.settle(self, parts)),
-      Effect.andThen(Bootstrap.run(self))
+      Effect.andThen(Bootstrap.run(self, parts.listenPeerAddress))
     )
     yield* during(Bootstrap.within(self, joining, options.joinTimeout), WaitingMember.withoutCluster(full, self))
     const store = yield* during(Layer.build(layerStore(full, parts, self)), WaitingMember.opening(full, self))

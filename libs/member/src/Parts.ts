@@ -53,6 +53,8 @@ export interface Parts<E, R> {
   readonly opensWhileWaiting?: boolean
   /** Whether the peer port admits anyone who reaches it: it asks for no certificate, SSH key or token. Default false. */
   readonly hasPlainPeers?: boolean
+  /** The address of the peer port, for messages. Default: none. */
+  readonly listenPeerAddress?: string
   /** What the two ports use, for the URLs of the etcd API. Default: plain connections between members. */
   readonly schemes?: MemberInfo.Schemes
 }

@@ -28,11 +28,11 @@ const defaultPorts = {
 export const defaultHost = (members: ReadonlyArray<string>): string =>
   members.every(Address.isLoopback) ? "localhost" : ""
 
-/** An address without a host gets `host`. */
-export const read = (given: Given, host: string): Result.Result<ListenConfig, MemberConfigError> =>
+/** An address without a host gets `host`. `own` is the address of this member in the initial cluster. */
+export const read = (given: Given, host: string, own?: string): Result.Result<ListenConfig, MemberConfigError> =>
   Result.gen(function*() {
     const parse = (key: keyof typeof defaultPorts, text = given.text(key)) => addressOf(given, key, text, host)
-    const peer = yield* parse("listenPeerAddress")
+    const peer = yield* parse("listenPeerAddress", given.text("listenPeerAddress", listedOnLoopback(host, own)))
     const [first, ...others] = given.items("listenClientAddress")
     const client = yield* parse("listenClientAddress", first)
     const more = yield* Result.all(others.map((text) => parse("listenClientAddress", text)))
@@ -75,6 +75,13 @@ export const read = (given: Given, host: string): Result.Result<ListenConfig, Me
       ...health !== undefined && { listenHealthAddress: health }
     }
   })
+
+/**
+ * In a cluster on loopback, a member listens at its listed address, if the default does not cover that. Elsewhere it keeps
+ * the default, because a container may publish port 2380 as the listed port.
+ */
+const listedOnLoopback = (host: string, own: string | undefined): string | undefined =>
+  host === "localhost" && own !== undefined && !overlaps(own, `${host}:${defaultPeerPort}`) ? own : undefined
 
 /** Whether two listeners would certainly need the same socket. */
 const overlaps = (one: string, other: string): boolean => {

@@ -103,7 +103,7 @@ export const fromTyped = (typed: TypedSettings): Result.Result<MemberConfig, Mem
       given.text("initialClusterState").toLowerCase() !== "existing"
     const name = yield* memberName(given, isAlone)
     const host = ListenSettings.defaultHost([...listed.map(({ address }) => address), ...join])
-    const listen = yield* ListenSettings.read(given, host)
+    const listen = yield* ListenSettings.read(given, host, listed.find((each) => each.name === name)?.address)
     const { listenClientAddress, listenPeerAddress } = listen
     const allowOrigins = yield* Result.mapError(
       OriginSettings.normalise(given.items("allowOrigin"), given.from("allowOrigin")),

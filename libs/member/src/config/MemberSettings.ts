@@ -76,7 +76,8 @@ export const settings = {
     metavar: "HOST:PORT",
     default: ":2380",
     description:
-      "Address to listen on for the other members, or unix:/PATH; a port alone is on loopback if all members are"
+      "Address to listen on for the other members, or unix:/PATH. If all members are on loopback, a port alone is there too, " +
+      "and a member without this flag listens at its address in --initial-cluster"
   },
   listenClientAddress: {
     flag: "listen-client-address",

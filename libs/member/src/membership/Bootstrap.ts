@@ -5,7 +5,7 @@
  * notifies it first. Meanwhile it answers requests itself (`ControlHandlers`). After a crash at any point the member starts
  * here again with the same id, and the next rounds show how far it had got.
  */
-import { Monotonic } from "@dkv/protocol"
+import { Address, Monotonic } from "@dkv/protocol"
 import { MembershipError } from "@dkv/raft"
 import type { Control } from "@dkv/transport"
 import { Deferred, Effect, Option } from "effect"
@@ -26,7 +26,7 @@ import type { MemberIdentity } from "../identity/MemberIdentity.ts"
  * Waits until the member belongs to a cluster, and returns its record. There is no time limit; the log says what the
  * member waits for. `ControlHandlers.serve` must be running.
  */
-export const run = Effect.fnUntraced(function*(self: MemberIdentity): Effect.fn.Return<
+export const run = Effect.fnUntraced(function*(self: MemberIdentity, listenAddress?: string): Effect.fn.Return<
   Record,
   MemberRecordError,
   Control.Control
@@ -42,9 +42,10 @@ export const run = Effect.fnUntraced(function*(self: MemberIdentity): Effect.fn.
     return record
   }
   const log = yield* makeReporter
+  const mismatch = portMismatch(self, listenAddress)
   const report: Report = (reason) => {
-    self.setWaiting(reason)
-    return log(reason)
+    self.setWaiting(mismatch + reason)
+    return log(mismatch + reason)
   }
   const startedAt = yield* Monotonic.now
   const rounds = Retry.until(Effect.gen(function*() {
@@ -59,6 +60,15 @@ export const run = Effect.fnUntraced(function*(self: MemberIdentity): Effect.fn.
     Effect.andThen(rounds, Deferred.await(self.initialised))
   )
 })
+
+/** Empty if the member listens on its listed port. Another port is not refused, because a container may map one to the other. */
+const portMismatch = ({ options: { name, peerAddress } }: MemberIdentity, listenAddress = ""): string => {
+  const port = Address.parse(listenAddress)?.port ?? 0
+  return port === 0 || port === Address.parse(peerAddress)?.port
+    ? ""
+    : `${name} listens on ${listenAddress}, but the other members connect to ${peerAddress} ` +
+      "(unless that port is forwarded, set it in --listen-peer-address); "
+}
 
 /** Limits the time in which a member gets its cluster, if there is a limit. The error says what it was waiting for. */
 export const within = <A, E, R>(

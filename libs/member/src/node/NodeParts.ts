@@ -164,6 +164,7 @@ export const make = (options: Options): Parts<NodePartsError, never> => {
       ? peerPortOf({ ...options, token: peerToken }, shared)
       : Layer.effect(PeerPort.PeerPort, Effect.fail(new Transport.TransportError({ message: refusal }))),
     hasPlainPeers: peerToken === undefined && !OpenPorts.checksPeers(options),
+    listenPeerAddress,
     opensWhileWaiting: true,
     schemes: schemesOf(options),
     // The port for probes opens last and closes first, so that `/readyz` never answers while clients cannot connect.
