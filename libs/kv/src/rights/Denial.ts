@@ -58,8 +58,10 @@ export const confirm = (
     ({ reason }) =>
       new RaftError({
         reason: reason === "NoLeader" ? reason : "Stopped",
-        message: `this member ${
-          reason === "NoLeader" ? "has no leader" : "has not caught up"
-        }, so its users and rights may be old: try again, or use another member. By the old ones, ${denial}`
+        message:
+          `this member ${
+            reason === "NoLeader" ? "has no leader" : "has not caught up"
+          }, so its users and rights may be old: try again, or use another member. ` +
+          `With the rights that it has now, it would refuse the call: ${denial}`
       })
   )
