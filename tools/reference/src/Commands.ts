@@ -3,10 +3,11 @@ import * as Ctl from "@dkv/ctl"
 import * as Node from "@dkv/node"
 import { Console, Effect, Layer, ManagedRuntime, Option } from "effect"
 import { CliOutput, type HelpDoc } from "effect/cli"
+import * as Topics from "./Topics.ts"
 
 type Program = "dkv" | "dkvctl"
 
-/** The text of each page, by the name of its file. A command with commands below it has a page of its own. */
+/** The text of each page, by the name of its file. A command with commands below it has a page of its own, and so has each topic. */
 export const pages = async (program: Program, guide: string): Promise<ReadonlyMap<string, string>> => {
   const groups = new Map<string, string>()
   const intro = `This page is generated from \`${program} --help\`. For an introduction, read [the guide](${guide}).`
@@ -35,14 +36,19 @@ const sections = async (
   for (const { name } of commands) {
     const title = [...words, name].join(" ")
     const own = await sections(program, [...path, name], [...listed, ...flagRows.map(String)], groups)
-    if (path.length === 0 && (await helpOf(program, [name])).subcommands?.length) {
-      const intro =
-        `This page is generated from \`${title} --help\`. [${program}](../${program}.md) has the shared flags.`
-      groups.set(`${program}/${name}.md`, [`# ${title}`, intro, ...own].join("\n\n"))
+    const anchor = `#${title.replaceAll(" ", "-")}`
+    const topic = program === "dkvctl" && path.length === 0 ? Topics.find(Topics.ofDkvctl, name) : undefined
+    if (topic !== undefined) {
+      const file = `${program}/${topic.file}.md`
+      const before = groups.get(file) ?? `# ${program}: ${topic.title}\n\n${introOf(program, `${program} COMMAND`)}`
+      groups.set(file, [before, `## ${title}`, ...own].join("\n\n"))
+      links.set(name, file + anchor)
+    } else if (path.length === 0 && (await helpOf(program, [name])).subcommands?.length) {
+      groups.set(`${program}/${name}.md`, [`# ${title}`, introOf(program, title), ...own].join("\n\n"))
       links.set(name, `${program}/${name}.md`)
     } else {
       inner.push(`${path.length === 1 ? "##" : "###"} ${title}`, ...own)
-      links.set(name, `#${title.replaceAll(" ", "-")}`)
+      links.set(name, anchor)
     }
   }
   const paragraphs = [
@@ -69,6 +75,9 @@ const sections = async (
   ]
   return [...paragraphs, ...inner].filter((text) => text !== "")
 }
+
+const introOf = (program: Program, command: string): string =>
+  `This page is generated from \`${command} --help\`. [${program}](../${program}.md) has the shared flags.`
 
 const runtime = ManagedRuntime.make(Layer.mergeAll(
   Layer.succeed(Console.Console, { ...console, log: () => {} }),

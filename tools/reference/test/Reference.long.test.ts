@@ -9,8 +9,14 @@ const stored = join(import.meta.dirname, "../../../docs")
 const pagesIn = (cwd: string): ReadonlyArray<string> =>
   globSync(["llms.txt", "reference/{dkv,dkvctl}.md", "reference/{dkv,dkvctl,typescript}/*.md"], { cwd }).sort()
 
-it.for(["dkv.md", "dkvctl.md"])("no flag in %s names its default twice", (page) => {
-  expect(readFileSync(join(stored, "reference", page), "utf8").match(/.*default: .*\(default: .*/gi)).toBeNull()
+const commandPages = pagesIn(stored).filter((page) => page.startsWith("reference/dkv"))
+
+it.for(commandPages)("no flag in %s names its default twice", (page) => {
+  expect(readFileSync(join(stored, page), "utf8").match(/.*default: .*\(default: .*/gi)).toBeNull()
+})
+
+it.for(commandPages)("%s has at most 500 lines", (page) => {
+  expect(readFileSync(join(stored, page), "utf8").split("\n").length).toBeLessThanOrEqual(500)
 })
 
 it("the generated pages match the code", { timeout: 300_000 }, ({ onTestFinished }) => {
