@@ -30,6 +30,8 @@ export interface CallerOption {
    * Without this, the program itself calls, which may do everything.
    */
   readonly caller?: Caller
+  /** The caller has no rights while authorization is off. A call on keys then fails with `Stopped`, also one that has waited. */
+  readonly needsLogin?: boolean
 }
 
 interface TimelineOption {

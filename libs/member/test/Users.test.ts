@@ -1,6 +1,7 @@
 /** Users and authorization on several members. */
 import { Access } from "@dkv/kv"
 import type { Admin } from "@dkv/protocol"
+import type { RaftError } from "@dkv/raft"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { makeDisk } from "@dkv/fixtures/Disks"
@@ -93,6 +94,21 @@ describe("with authorization on", () => {
       assert.notStrictEqual(yield* by(""), "Put")
       yield* passing(client.changeAccess({ _tag: "Disable" }))
       assert.strictEqual(yield* by("bob"), "Put")
+    }))
+
+  it.effect("a call that needs a login gets no rights if it is turned off while the call waits", () =>
+    Effect.gen(function*() {
+      const { kv } = (yield* secured).all[1]!
+      const asStranger = { ...options, caller: "", needsLogin: true, consistency: "linearizable" } as const
+      const range = { _tag: "Range", key: put.key, end: new Uint8Array(), limit: 0, reverse: false } as const
+      const refusalOf = (call: Effect.Effect<ReadonlyArray<{ readonly _tag: string }>, RaftError>) =>
+        Effect.flip(Effect.repeat(call, { while: ([result]) => result!._tag === "Invalid" }))
+      const [write, read] = yield* passing(Effect.all([
+        refusalOf(kv.write([put], asStranger)),
+        refusalOf(kv.read([range], asStranger)),
+        kv.accounts!.change({ _tag: "Disable" }, options)
+      ], { concurrency: "unbounded" }))
+      for (const { message } of [write, read]) assert.include(message, "authorization was turned off")
     }))
 
   it.effect("a member with disableAuth turns it off for the whole cluster", () =>

@@ -34,6 +34,7 @@ interface WriteOptions {
   readonly session?: Session.Stamp
   /** See `Kv`. */
   readonly caller?: Caller
+  readonly needsLogin?: boolean
   readonly timeline?: Timeline | undefined
 }
 
@@ -75,6 +76,7 @@ export const propose = <Op, Result>(
     Effect.suspend(() => {
       const access = accessOf()
       const { caller, timeline, timeoutMillis } = options
+      if (options.needsLogin === true && !access.isEnabled) return Effect.fail(Denial.turnedOff)
       const prefix = isPermitted === undefined ? undefined : CallerPrefix.prefixOf(access, caller)
       const rights = access.isEnabled && caller !== undefined ? Access.rightsOf(access, caller) : undefined
       const { accepted, results } = partition<Op, Result, Invalid | Failed>(

@@ -43,6 +43,11 @@ export const loginUnchecked: RaftError = new RaftError({
   message: "this member did not have the present users when the client logged in: try again"
 })
 
+export const turnedOff: RaftError = new RaftError({
+  reason: "Stopped",
+  message: "authorization was turned off since this client connected: try again"
+})
+
 /**
  * Waits until this member has all changes of rights that were acknowledged before the call. Check the caller again
  * afterwards, and deny only then. A member that is behind would deny what the cluster allows.

@@ -27,6 +27,7 @@ export interface Options {
   readonly scanMillis?: number
   readonly answerBytesMax?: number
   readonly caller?: Access.Caller
+  readonly needsLogin?: boolean
   readonly timeline?: Timeline | undefined
 }
 
@@ -49,13 +50,14 @@ export const make = <Op extends object, Result>(
   /** Reads from the present state what the caller may read. `isConfirmed`: this member has the present rights. */
   const readLocally = (
     ops: ReadonlyArray<Op>,
-    caller: Access.Caller,
-    answerBytesMax: number | undefined,
+    options: Options,
     isConfirmed: boolean
   ): Effect.Effect<ReadonlyArray<Result | Invalid>, RaftError> =>
     Effect.suspend(() => {
+      const { answerBytesMax, caller, needsLogin } = options
       if (caller === undefined) return readState(ops, answerBytesMax)
       const present = access()
+      if (needsLogin === true && !present.isEnabled) return Effect.fail(Denial.turnedOff)
       const rights = present.isEnabled ? Access.rightsOf(present, caller) : undefined
       const { accepted, results } = partition<Op, Result>(
         ops,
@@ -69,7 +71,7 @@ export const make = <Op extends object, Result>(
       if (denial !== undefined) {
         return Effect.andThen(
           Denial.confirm(raft, caller, denial.message),
-          readLocally(ops, caller, answerBytesMax, true)
+          readLocally(ops, options, true)
         )
       }
       if (accepted.length === 0) return Effect.succeed(results)
@@ -78,18 +80,19 @@ export const make = <Op extends object, Result>(
         // A snapshot may have come meanwhile, with other data and other rights.
         return isEnabled === present.isEnabled && revision === present.revision
           ? Effect.succeed(merge(results, answers, (answer) => answer))
-          : readLocally(ops, caller, answerBytesMax, isConfirmed)
+          : readLocally(ops, options, isConfirmed)
       })
     })
 
-  return (ops, { answerBytesMax, caller, consistency, scanMillis, timeline, timeoutMillis }) =>
+  return (ops, options) =>
     Effect.suspend(() => {
+      const { caller, consistency, scanMillis, timeline, timeoutMillis } = options
       const { accepted, results } = partition<Op, Result>(ops, check)
       if (accepted.length === 0) return Effect.succeed(results)
       const isConfirmed = consistency === "linearizable" && caller !== Access.unchecked
       const local = Effect.suspend(() => {
         timeline?.enter("read")
-        const answers = readLocally(accepted, caller, answerBytesMax, isConfirmed)
+        const answers = readLocally(accepted, options, isConfirmed)
         return Effect.map(answers, (all) => merge(results, all, (answer) => answer))
       })
       if (consistency !== "stale") timeline?.enter("barrier")

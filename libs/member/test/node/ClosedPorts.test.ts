@@ -6,7 +6,7 @@ import * as FreePorts from "@dkv/testing/FreePorts"
 import { type Version, webOf } from "@dkv/testing/Web"
 import { UserToken } from "@dkv/tls/internal"
 import { assert, describe, it } from "@effect/vitest"
-import { Context, Effect, Layer, Option } from "effect"
+import { Context, Effect, Fiber, Layer, Option, Stream } from "effect"
 import * as Fs from "node:fs"
 import * as Os from "node:os"
 import * as Path from "node:path"
@@ -52,6 +52,23 @@ const statusOf = Effect.fnUntraced(function*(address: string, version: Version =
 })
 
 const secret = Option.some("secret")
+
+const ann = { user: "ann", password: "a long password" }
+
+/** Authorization is on, and ann may read the key `public`. This process lacks the token. */
+const withUsers = Effect.gen(function*() {
+  const token = UserToken.random()
+  const { address, own } = yield* start({ token })
+  yield* actAs(undefined)
+  for (const user of ["root", "ann"]) yield* own.changeAccess({ _tag: "AddUser", user, password: ann.password })
+  const permission = { kind: "read", key: Buffer.from("public"), end: new Uint8Array() } as const
+  yield* own.changeAccess({ _tag: "AddRole", role: "reader" })
+  yield* own.changeAccess({ _tag: "GrantPermission", role: "reader", permission })
+  yield* own.changeAccess({ _tag: "GrantRole", user: "ann", role: "reader" })
+  yield* own.changeAccess({ _tag: "GrantRole", user: "root", role: "root" })
+  yield* own.changeAccess({ _tag: "Enable" })
+  return { address, own, token }
+})
 
 describe("a port with the token of a system user", () => {
   it.live("admits the native clients of that user, and refuses all others with the cause", () =>
@@ -118,6 +135,49 @@ describe("a port with the token of a system user", () => {
       assert.include((yield* Effect.flip(stranger.getString("card"))).message, "admits only the system user")
       assert.isTrue(yield* Effect.isFailure(stranger.put("card", "changed")))
       assert.isTrue(yield* Effect.isFailure(stranger.changeAccess({ _tag: "AddUser", user: "eve", password: "" })))
+    }).pipe(Effect.scoped))
+})
+
+describe("when authorization is turned off at a port that has admitted a client only for its login", () => {
+  it.live("a user who has logged in gets no further rights", () =>
+    Effect.gen(function*() {
+      const { address, own } = yield* withUsers
+      const client = yield* connect(address, { login: ann })
+      assert.isTrue(yield* Effect.isFailure(client.getString("card")))
+      yield* own.changeAccess({ _tag: "Disable" })
+      assert.include((yield* Effect.flip(client.getString("card"))).message, "admits only the system user")
+      assert.isTrue(yield* Effect.isFailure(client.put("card", "changed")))
+    }).pipe(Effect.scoped))
+
+  it.live("its watches end, but not those of the system user", () =>
+    Effect.gen(function*() {
+      const { address, own, token } = yield* withUsers
+      const web = yield* webOf(address, "1.1", { authorization: `Basic ${btoa(`${ann.user}:${ann.password}`)}` })
+      const open = Effect.fnUntraced(function*(headers?: Record<string, string>) {
+        const next = Effect.promise(yield* Effect.promise(() => web.watch("key=public", headers)))
+        return yield* Effect.as(next, Effect.map(next, (event) => JSON.stringify([event])))
+      })
+      const ofLogin = yield* open()
+      const ofOwner = yield* open({ "dkv-token": token.text })
+      yield* own.changeAccess({ _tag: "Disable" })
+      yield* own.put("public", "later")
+      assert.notInclude(yield* ofLogin, "later")
+      assert.include(yield* ofOwner, "later")
+    }).pipe(Effect.scoped))
+
+  it.live("a client of the system user goes on with its token", () =>
+    Effect.gen(function*() {
+      const { address, token } = yield* withUsers
+      yield* actAs(token)
+      const client = yield* connect(address, { login: { ...ann, user: "root" } })
+      const changed = yield* Effect.forkChild(
+        Stream.runDrain(Stream.takeUntil(client.follow({ key: "public" }), (keys) => keys.has("public")))
+      )
+      yield* client.put("card", "before")
+      yield* client.changeAccess({ _tag: "Disable" })
+      yield* client.put("public", "later")
+      yield* Fiber.join(changed)
+      yield* client.changeAccess({ _tag: "Enable" })
     }).pipe(Effect.scoped))
 })
 

@@ -8,7 +8,7 @@ export interface Caller {
   readonly remote: string
   /** Whether the same login on a new connection could have another result. */
   readonly isOutdated: () => boolean
-  /** Whether its port has admitted it without a login because authorization was on, and that is off now. */
+  /** Set if its port has admitted it only because authorization was on. Returns whether that is off now. */
   readonly isShutOut?: (() => boolean) | undefined
 }
 
@@ -26,5 +26,12 @@ export const on = ({ identity }: { readonly identity?: Caller }): Caller => iden
 /** A client that has not logged in. */
 export const anonymous: Caller = of(proofOf(""), "")
 
+/** Whether it has no rights while authorization is off. Others then have all rights. */
+export const needsLogin = ({ isShutOut }: Caller): boolean => isShutOut !== undefined
+
+/** In place of the name of a caller who is shut out, so that what lasts as long as a login ends. No user can have this name. */
+export const shutOut = "\0shut out"
+
 /** The name that the store checks rights by: empty without a login, and undefined for the program. */
-export const userOf = (caller: Caller): string | undefined => caller.proof().caller()
+export const userOf = (caller: Caller): string | undefined =>
+  caller.isShutOut?.() === true ? shutOut : caller.proof().caller()

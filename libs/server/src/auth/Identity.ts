@@ -35,8 +35,11 @@ export class Identity implements Caller.Caller {
   /** Undefined while the member does not have the users. */
   readonly isAuthorizationOn = (): boolean | undefined => this.logins()?.accounts.present()?.isEnabled
 
-  readonly isShutOut = (): boolean =>
-    this.guard !== undefined && this.isAuthorizationOn() === false && !Access.isNamed(this.caller())
+  private readonly isAuthorizationOff = (): boolean => this.isAuthorizationOn() === false
+
+  get isShutOut(): Caller.Caller["isShutOut"] {
+    return this.guard && this.isAuthorizationOff
+  }
 
   /** Whether this member has got the present users. */
   readonly catchUp: Effect.Effect<boolean> = Effect.suspend(() => {

@@ -47,7 +47,7 @@ export const make = ({ token }: Options): (raw: Net.Socket) => Guard | undefined
 export const withoutUsers: string =
   "this member cannot confirm that it has the present users, so it cannot tell who may call: try again, or use another member"
 
-const ofOtherMachine: Guard = {
+export const ofOtherMachine: Guard = {
   refusal: "authorization is off, so this port admits other machines only with a client certificate. " +
     "Give one, or run `dkvctl auth enable` on the machine of a member",
   challenge: undefined,

@@ -6,6 +6,7 @@ import { Access } from "@dkv/kv"
 import { Bytes, KeyBounds } from "@dkv/protocol"
 import { Context, Effect, Layer, type Scope } from "effect"
 import type { Socket } from "effect/socket"
+import { shutOut } from "../auth/Caller.ts"
 import type { Gateways } from "../Gateways.ts"
 import * as Limits from "../Limits.ts"
 import * as Parts from "./parts/Parts.ts"
@@ -63,7 +64,7 @@ const mayUse = ({ accounts }: Parts.Store, prefix: string): (user: string | unde
   const range = { from: textOf(key), to: KeyBounds.isZero(end) ? afterAllKeys : textOf(end) }
   return (user) => {
     const access = accounts.present()
-    if (access === undefined) return false
+    if (access === undefined || user === shutOut) return false
     if (user === undefined || !access.isEnabled) return true
     if (!access.users.has(user)) return false
     const rights = Access.rightsOf(access, user)

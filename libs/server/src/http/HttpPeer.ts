@@ -11,7 +11,8 @@ import { wrongSoFar } from "../auth/Authenticator.ts"
 import * as Caller from "../auth/Caller.ts"
 import { RequestLogins } from "../auth/RequestLogins.ts"
 import type { Connection } from "../Gateways.ts"
-import type { Logins } from "../auth/Logins.ts"
+import type { Logins, Proof } from "../auth/Logins.ts"
+import type { Guard } from "../auth/PortAccess.ts"
 import { statusOf } from "./Failures.ts"
 
 const noLogin = "write the header authorization as Bearer TOKEN, or as Basic"
@@ -40,7 +41,7 @@ export class HttpPeer {
     const logins = this.logins()
     if (header === undefined || logins === undefined) return Caller.on(this.connection)
     const proof = this.requests.known(logins, header)
-    return proof && Caller.of(proof, this.connection.remote)
+    return proof && this.callerOf(proof, headers)
   }
 
   identify(headers: Exchange.Headers): Effect.Effect<Caller.Caller, Status.Status> {
@@ -50,13 +51,22 @@ export class HttpPeer {
     const own = Caller.on(this.connection)
     return Effect.mapBoth(this.requests.identify(this.logins()!, header, loginOf(header) ?? noLogin), {
       onSuccess: (proof) => {
-        const caller = Caller.of(proof, this.connection.remote)
+        const caller = this.callerOf(proof, headers)
         if (proof !== wrongSoFar || Caller.userOf(own) === "") return caller
         // A proxy may add a header of its own. The certificate then counts, but only while authorization is off.
         return { ...caller, proof: () => this.logins()?.accounts.present()?.isEnabled === false ? own.proof() : proof }
       },
       onFailure: statusOf
     })
+  }
+
+  /** A request may last, so the rule of the port goes with it. The token of the system user lifts that rule. */
+  private callerOf(proof: Proof, headers: Exchange.Headers): Caller.Caller {
+    const { identity, remote } = this.connection
+    const caller = Caller.of(proof, remote)
+    return identity?.guard === undefined || hasTokenOf(identity.guard, headers)
+      ? caller
+      : { ...caller, isShutOut: identity.isShutOut }
   }
 
   get withoutLogin(): Caller.Caller {
@@ -71,7 +81,9 @@ export class HttpPeer {
     const hashOf = () => this.logins()?.accounts.present()?.users.get(user)?.hash ?? ""
     const hash = hashOf()
     // Without a password, nothing would show that the user was deleted and added again.
-    return hash === "" ? caller : Caller.of({ ...proof, caller: () => hashOf() === hash ? user : "" }, caller.remote)
+    if (hash === "") return caller
+    const lasting = Caller.of({ ...proof, caller: () => hashOf() === hash ? user : "" }, caller.remote)
+    return { ...lasting, isShutOut: caller.isShutOut }
   }
 }
 
@@ -81,6 +93,15 @@ const etcdPath = /^\/(?:etcdserverpb|v3lockpb|v3electionpb)\./
 export const loginTextOf = (headers: Exchange.Headers): string | undefined =>
   headers.get(headers.has("token") && etcdPath.test(headers.get(":path") ?? "") ? "token" : "authorization") ??
     headers.get("dkv-token")
+
+/** Whether the request has the token of the system user. */
+export const hasTokenOf = (guard: Guard, headers: Exchange.Headers): boolean =>
+  isTokenOf(guard, headers.get("dkv-token") ?? loginTextOf(headers))
+
+export const isTokenOf = (guard: Guard, header: string | undefined): boolean => {
+  const login = guard.challenge && loginOf(header ?? "")
+  return login?._tag === "Token" && guard.takesToken(login.token)
+}
 
 /** Undefined if the header is no login. */
 export const loginOf = (header: string): Login.Login | undefined => {

@@ -3,8 +3,8 @@
  * A request that also has a login, as the one that turns authorization on, sends it in `Dkv-Token`.
  */
 import { type Exchange, Status } from "@dkv/http2"
-import { type Guard, withoutUsers } from "../auth/PortAccess.ts"
-import { type HttpPeer, loginOf, loginTextOf } from "./HttpPeer.ts"
+import { withoutUsers } from "../auth/PortAccess.ts"
+import { hasTokenOf, type HttpPeer, isTokenOf } from "./HttpPeer.ts"
 import * as Target from "./Target.ts"
 
 export const forProbes: ReadonlyArray<string> = ["health", "livez", "metrics", "readyz", "version"]
@@ -24,7 +24,7 @@ export const refusalOf = (exchange: Exchange.Exchange, { connection }: HttpPeer)
       ? Status.make("Unauthenticated", needsLogin)
       : undefined
   }
-  if (isTokenOf(identity.guard, headers.get("dkv-token") ?? loginTextOf(headers))) return undefined
+  if (hasTokenOf(identity.guard, headers)) return undefined
   if (isOn === undefined) return Status.make("Unavailable", connection.notYet ?? withoutUsers)
   if (identity.guard.challenge === undefined) return Status.make("PermissionDenied", identity.guard.refusal)
   // The console knows by this realm that it must ask for the token, and not for a password.
@@ -35,11 +35,6 @@ export const refusalOf = (exchange: Exchange.Exchange, { connection }: HttpPeer)
 const overHttp = "Send it as Authorization: Bearer TOKEN. A client that cannot, such as etcdctl, needs authorization on"
 
 const needsLogin = "authorization is on, so the token of the system user opens nothing: log in as a user of dkv"
-
-const isTokenOf = (guard: Guard, header: string | undefined): boolean => {
-  const login = guard.challenge && loginOf(header ?? "")
-  return login?._tag === "Token" && guard.takesToken(login.token)
-}
 
 /** The routes of `HttpRoutes` resolve `..` in a path, so `/ui/../other` may lead anywhere. */
 const isForAll = (headers: Exchange.Headers): boolean => {

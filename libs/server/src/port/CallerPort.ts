@@ -2,8 +2,9 @@
 import { Loopback } from "@dkv/protocol"
 import { Effect, Option } from "effect"
 import type { Scope } from "effect"
-import { type Caller, userOf } from "../auth/Caller.ts"
+import { type Caller, needsLogin, userOf } from "../auth/Caller.ts"
 import { Identity } from "../auth/Identity.ts"
+import { ofOtherMachine } from "../auth/PortAccess.ts"
 import type { Gateways } from "../Gateways.ts"
 import { peekSocket } from "./Peek.ts"
 
@@ -16,7 +17,8 @@ export const open = Effect.fnUntraced(function*(
 ): Effect.fn.Return<Loopback.Loopback["Service"], never, Scope.Scope> {
   const loopback = Loopback.make()
   const { remote } = caller
-  const identity = new Identity(userOf(caller), () => gateways.logins?.(), remote)
+  const guard = needsLogin(caller) ? ofOtherMachine : undefined
+  const identity = new Identity(userOf(caller), () => gateways.logins?.(), remote, guard)
   yield* loopback.serve(address, (connected) =>
     Effect.matchEffect(peekSocket(connected), {
       // The client has closed the connection before its first bytes.

@@ -20,6 +20,7 @@ export interface KeyCall {
   readonly operation: Operation.Operation
   readonly consistency: Operation.Consistency
   readonly user: string | undefined
+  readonly needsLogin: boolean
   readonly connection: Demand.Connection | undefined
   readonly waiter: Waiter
   /** Undefined once the call is counted. */
@@ -61,6 +62,7 @@ export const routeOf = (call: KeyCall, sent: Operation.Operation): Route => {
   // Transactions with a limit pass those that wait for full room.
   if (sent._tag === "Transaction") key += sent.answerBytesMax === undefined ? "t" : "l"
   if (typeof consistency !== "string") key += `s${consistency.maxStalenessMillis}`
+  if (call.needsLogin) key += "n"
   if (isApart) key += `c${numberOf(isPiece(sent) ? call : connection ?? call)}${room === "full" ? "f" : ""}`
   return { kind, key: user === undefined ? key : `${key} ${user}`, class: of, effort, answerBytes, isApart }
 }

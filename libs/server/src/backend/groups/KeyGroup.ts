@@ -131,14 +131,14 @@ const send = (
   answerBytesMax: number | undefined,
   timeoutMillis: number
 ): Effect.Effect<ReadonlyArray<Operation.Result>, RaftError> => {
-  const { consistency, user: caller } = calls[0]!
+  const { consistency, needsLogin, user: caller } = calls[0]!
   // All operations of a group are of one kind.
   const all = sent as ReadonlyArray<never>
   if (route.kind !== "read") {
-    const options = { caller, timeoutMillis: timeFor(sent, timeoutMillis), timeline }
+    const options = { caller, needsLogin, timeoutMillis: timeFor(sent, timeoutMillis), timeline }
     return route.kind === "write" ? store.write(all, options) : store.transact(all, options)
   }
-  const options = { caller, consistency, timeoutMillis, scanMillis: patienceMillis, timeline }
+  const options = { caller, needsLogin, consistency, timeoutMillis, scanMillis: patienceMillis, timeline }
   return sent[0]!._tag === "Transaction"
     ? Effect.mapError(store.transact(all, options), ofRead)
     : store.read(all, answerBytesMax === undefined ? options : { ...options, answerBytesMax })

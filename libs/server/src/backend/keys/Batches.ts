@@ -1,12 +1,11 @@
 /** Groups of operations that a gateway has made itself, as the native protocol does. They are sent once, and not repeated. */
 import type { Operation } from "@dkv/protocol"
-import { Limits as RaftLimits, RaftError } from "@dkv/raft"
+import { Limits as RaftLimits, type RaftError } from "@dkv/raft"
 import type { Timeline } from "@dkv/telemetry"
 import { Effect } from "effect"
-import { userOf } from "../../auth/Caller.ts"
+import { needsLogin, userOf } from "../../auth/Caller.ts"
 import type { Call } from "../Call.ts"
 import type { KeyCounters, Monitor } from "../status/Monitor.ts"
-import { logInAgain } from "../users/Permission.ts"
 
 /** A group of changes must stay within these. */
 export const { groupBytesMax, groupCommandsMax } = RaftLimits
@@ -43,20 +42,16 @@ export interface Batches {
 export const make = ({ caller, protocol, shared: { monitor, store } }: Call): Batches => {
   const asCaller = <Options extends object>(options: Options): Options => {
     const user = userOf(caller)
-    return user === undefined ? options : { ...options, caller: user }
+    return user === undefined ? options : { ...options, caller: user, needsLogin: needsLogin(caller) }
   }
-  const run = (count: number, results: () => Effect.Effect<ReadonlyArray<Operation.Result>, RaftError>): Results =>
-    orFailed(count, caller.isShutOut?.() === true ? Effect.fail(shutOut) : results())
   return {
-    write: (writes, options) => run(writes.length, () => store.write(writes, asCaller(options))),
-    transact: (all, options) => run(all.length, () => store.transact(all, asCaller(options))),
-    read: (ranges, options) => run(ranges.length, () => store.read(ranges, asCaller(options))),
+    write: (writes, options) => orFailed(writes.length, store.write(writes, asCaller(options))),
+    transact: (all, options) => orFailed(all.length, store.transact(all, asCaller(options))),
+    read: (ranges, options) => orFailed(ranges.length, store.read(ranges, asCaller(options))),
     monitor,
     counters: monitor.ofKeys(protocol)
   }
 }
-
-const shutOut = new RaftError({ reason: "Stopped", message: logInAgain.message })
 
 const orFailed = (count: number, results: Effect.Effect<ReadonlyArray<Operation.Result>, RaftError>): Results =>
   Effect.catch(results, (error) => Effect.succeed(new Array<Operation.Result>(count).fill(failedOf(error))))

@@ -1,10 +1,9 @@
 /** Reads and writes of keys. The store checks the rights of the caller on each operation. */
 import { Bytes, type Operation, RangePieces } from "@dkv/protocol"
 import { Effect, Stream } from "effect"
-import { userOf } from "../../auth/Caller.ts"
+import { needsLogin, userOf } from "../../auth/Caller.ts"
 import type { BackendError } from "../../BackendError.ts"
 import * as Answers from "./Answers.ts"
-import { logInAgain } from "../users/Permission.ts"
 import type { Call } from "../Call.ts"
 import * as ConditionalChange from "./ConditionalChange.ts"
 import * as Folders from "./Folders.ts"
@@ -106,10 +105,20 @@ export class CallerKeys implements Keys {
     joined?: KeyCall["joined"]
   ): void {
     const { caller, connection, parent, shared } = this.call
-    if (caller.isShutOut?.() === true) return waiter.fail(logInAgain)
     const counter = this.counters?.[operation._tag]
     const span = counter?.begin(parent)
-    shared.groups.add({ operation, consistency, user: userOf(caller), connection, waiter, counter, span, room, joined })
+    shared.groups.add({
+      operation,
+      consistency,
+      user: userOf(caller),
+      needsLogin: needsLogin(caller),
+      connection,
+      waiter,
+      counter,
+      span,
+      room,
+      joined
+    })
   }
 
   stream(

@@ -41,21 +41,24 @@ export interface Watches {
 
 export const make = ({ caller, shared: { store }, timeoutMillis }: Call): Watches => {
   const toError = (failure: Failure): BackendError => errorOf(failure, userOf(caller))
+  const unlessShutOut = Effect.suspend(() => caller.isShutOut?.() === true ? Effect.fail(logInAgain) : Effect.void)
   const open: Watches["open"] = (options) =>
     Effect.mapBoth(store.watch(() => userOf(caller), options), {
       onFailure: toError,
       onSuccess: (stream) => ({
         begin: (watches, options) =>
-          caller.isShutOut?.() === true
-            ? Effect.fail(logInAgain)
-            : Effect.mapError(stream.begin(watches, { ...options, timeoutMillis }), toError),
+          Effect.andThen(
+            unlessShutOut,
+            () => Effect.mapError(stream.begin(watches, { ...options, timeoutMillis }), toError)
+          ),
         requestProgress: (options) =>
           Effect.mapError(
             stream.requestProgress?.({ ...options, timeoutMillis }) ?? lacks("progress on request"),
             toError
           ),
         end: (id) => stream.end(id),
-        next: Effect.mapError(stream.next, toError)
+        // The check comes last, because authorization may be turned off during the wait.
+        next: Effect.tap(Effect.mapError(stream.next, toError), unlessShutOut)
       })
     })
   return {

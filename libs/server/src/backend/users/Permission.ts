@@ -11,7 +11,12 @@ export const allow = (
 ): Effect.Effect<void, Failure> =>
   Effect.flatMap(
     Effect.suspend(() => shared.store.accounts.confirmedDenialOf(userOf(caller), need)),
-    (denial) => denial === undefined ? Effect.void : refuse("PermissionDenied", denial)
+    (denial) =>
+      caller.isShutOut?.() === true
+        ? logInAgain
+        : denial === undefined
+        ? Effect.void
+        : refuse("PermissionDenied", denial)
   )
 
 /** After `Stopped`, a client makes a new connection. */
