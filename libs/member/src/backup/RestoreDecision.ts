@@ -38,6 +38,14 @@ export const decide = (record: Record, round: ReadonlyArray<Reply>, earlier: Rea
         `${serving} belongs to another cluster: stop it, and empty its data directory. Or start ${name} with an empty one to join it`
     }
   }
+  const unknown = round.filter(({ hasTimedOut }) => hasTimedOut === true).map(({ listed }) => listed.name)
+  if (2 * unknown.length > round.length + 1) {
+    return {
+      _tag: "Wait",
+      reason: `${unknown.join(", ")} neither answer nor refuse connections, so the old cluster may still run there: ` +
+        "start them with empty data directories. If they are lost, remove them from --initial-cluster"
+    }
+  }
   // Of two members that cannot reach each other, only the earlier one may run.
   const silent = round.find(({ answer, listed }) => Option.isNone(answer) && earlier.includes(listed.name))?.listed.name
   return silent === undefined ? decision : {

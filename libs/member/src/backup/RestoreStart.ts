@@ -47,8 +47,8 @@ const inStage = (stage: Restored["stage"]) => (record: Record): Record =>
   record.restored === undefined ? record : { ...record, restored: { ...record.restored, stage } }
 
 /**
- * At its first start, a restored member waits this long for listed members that do not answer. Then it runs without them,
- * and they join it later.
+ * At its first start, a restored member waits this long for listed members that are down. Then it runs without them, and they
+ * join it later.
  */
 const restoreWaitMillis = 2000
 

@@ -10,6 +10,8 @@ export interface Silence {
   readonly message: string
   /** The member runs, but does not serve requests yet. */
   readonly isStarting: boolean
+  /** See `ControlError`. */
+  readonly hasTimedOut: boolean
 }
 
 /** Sends one request and returns the answer. Fails with `Silence` if no valid answer arrives within `timeoutMillis`. */
@@ -22,9 +24,10 @@ export const ask = Effect.fnUntraced(
     names.note(ControlMessage.membersIn(answer))
     return answer
   },
-  Effect.mapError(({ cause, message }): Silence => ({
+  Effect.mapError((error): Silence => ({
     _tag: "Silence",
-    message,
-    isStarting: cause instanceof PeerPort.DialError && cause.refusal === "NotReady"
+    message: error.message,
+    isStarting: error.cause instanceof PeerPort.DialError && error.cause.refusal === "NotReady",
+    hasTimedOut: error._tag === "ControlError" && error.hasTimedOut === true
   }))
 )

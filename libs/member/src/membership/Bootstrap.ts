@@ -97,9 +97,10 @@ export const probeListed = (self: MemberIdentity): Effect.Effect<ReadonlyArray<R
       Effect.match(Peers.ask(listed.peerAddress, request, Limits.probeTimeoutMillis), {
         onSuccess: (answer): Reply => ({ listed, answer: Option.some(answer) }),
         // A member refuses requests for a moment while it starts: that is no reason worth a log line.
-        onFailure: ({ isStarting, message }): Reply => ({
+        onFailure: ({ hasTimedOut, isStarting, message }): Reply => ({
           listed,
           answer: Option.none(),
+          hasTimedOut,
           ...(isStarting ? {} : { silence: message.replace(`${listed.peerAddress}: `, "") })
         })
       }),

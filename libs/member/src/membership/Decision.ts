@@ -19,6 +19,8 @@ export interface Reply {
   readonly answer: Option.Option<Answer>
   /** Why there is no answer. Only for people to read. */
   readonly silence?: string
+  /** Its address has not even refused the connection, so a member may run there. */
+  readonly hasTimedOut?: boolean
 }
 
 export type Decision =

@@ -93,6 +93,24 @@ describe("a restored founder that lists only itself", () => {
     }))
 })
 
+it.effect("a restored member does not serve while a majority of its list may run out of its reach", () =>
+  Effect.gen(function*() {
+    const disk = yield* makeFaultyDisk
+    yield* restore(yield* saved, disk)
+    const { network, start } = yield* makeWorld
+    const old = yield* Effect.forEach(names, (name) => start(name, listOf(names)))
+    for (const member of old) yield* until(isUp(member))
+    yield* Effect.andThen(passing(Effect.sleep("10 seconds")), stop(old[0]!))
+    yield* network.partition(["dkv-0:2380"], ["dkv-1:2380", "dkv-2:2380"])
+    const restored = yield* start(names[0]!, listOf(names), { disk })
+    yield* passing(Effect.sleep("30 seconds"))
+    assert.isFalse(yield* isUp(restored))
+
+    yield* Effect.andThen(stop(old[1]!), network.heal)
+    yield* network.partition(["dkv-0:2380"], ["dkv-2:2380"])
+    yield* until(isUp(restored))
+  }))
+
 it.effect("a restored member serves beside one old member, and stops beside an old majority", () =>
   Effect.gen(function*() {
     const disk = yield* makeFaultyDisk

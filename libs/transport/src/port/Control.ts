@@ -20,6 +20,8 @@ import type { DialError } from "./PeerPort.ts"
 export class ControlError extends Schema.TaggedError<ControlError>()("ControlError", {
   reason: Schema.Literals(["Unreachable", "Failed", "Refused"]),
   message: Schema.String,
+  /** Nothing came back in time, not even a refusal of the connection. The member may run, and be frozen or cut off. */
+  hasTimedOut: Schema.optional(Schema.Boolean),
   cause: Schema.optional(Schema.Defect())
 }) {}
 
@@ -77,7 +79,8 @@ const call = (port: PeerPort["Service"]): Control["Service"]["call"] => (address
           Effect.fail(
             new ControlError({
               reason: sent ? "Failed" : "Unreachable",
-              message: `${address}: no answer within ${timeoutMillis} ms`
+              message: `${address}: no answer within ${timeoutMillis} ms`,
+              hasTimedOut: true
             })
           )
       })
