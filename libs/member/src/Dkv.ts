@@ -13,6 +13,7 @@ import { Deferred, Effect, Layer, Option } from "effect"
 import * as ControlHandlers from "./run/ControlHandlers.ts"
 import * as Bootstrap from "./membership/Bootstrap.ts"
 import * as FormerCluster from "./membership/FormerCluster.ts"
+import * as Successor from "./membership/Successor.ts"
 import * as JoinRight from "./membership/JoinRight.ts"
 import * as ClientSide from "./run/ClientSide.ts"
 import type { DkvError } from "./DkvError.ts"
@@ -56,6 +57,7 @@ export const layer = <E, R>(
     yield* TakeOver.settle(parts)
     const self = yield* MemberIdentity.make({ ...full, hasPlainPeers: parts.hasPlainPeers })
     yield* FormerCluster.check(self)
+    yield* Successor.check(self)
     // Raft gives the port the level of the cluster. A member without one may yet join members of the last release.
     if (Option.isNone(self.record().clusterId)) {
       yield* (yield* PeerPort.PeerPort).setLevel?.(ClusterLevel.previous) ?? Effect.void

@@ -53,7 +53,8 @@ export const contactsMillis = 1000
 export const unreachedRoundsMax = 15
 
 /**
- * How often a member asks the others whether it was removed, while it has no leader or is not in its own configuration.
+ * How often a member asks the others whether it was removed, while it has no leader or is not in its own configuration. It asks
+ * silent members as often whether its cluster was replaced.
  */
 export const removalCheckMillis = 2000
 

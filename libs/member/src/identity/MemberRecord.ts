@@ -86,6 +86,8 @@ export interface Record {
   readonly diverged?: string
   /** The id of another cluster that has a member at this address. See `FormerCluster`. */
   readonly rivalCluster?: string
+  /** The id of the cluster that has replaced that of this member. See `Successor`. */
+  readonly successor?: string
   /** The last start had `disableAuth`. See `DisableAuth`. */
   readonly hasDisabledAuth?: boolean
 }

@@ -24,7 +24,7 @@ const Id = Schema.String.check(Schema.isPattern(/^[0-9a-f]{16}$/))
 
 const Damage = Schema.OptionFromNullOr(Schema.Struct({ memberId: Id, reason: Schema.String }))
 
-/** The last eight fields are newer. A file without them is valid. */
+/** The last nine fields are newer. A file without them is valid. */
 const Body = Schema.fromJsonString(Schema.Struct({
   memberId: Id,
   name: Schema.String,
@@ -41,6 +41,7 @@ const Body = Schema.fromJsonString(Schema.Struct({
   restored: ControlMessage.Initialised.fields.restored,
   diverged: Schema.optionalKey(Schema.String),
   rivalCluster: Schema.optionalKey(Schema.String),
+  successor: Schema.optionalKey(Schema.String),
   hasDisabledAuth: Schema.optionalKey(Schema.Boolean)
 }))
 

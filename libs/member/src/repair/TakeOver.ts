@@ -181,7 +181,7 @@ export const settle = Effect.fnUntraced(function*<E, R>(parts: Data<E, R>): Effe
   const record = Option.getOrUndefined(yield* records.load)
   if (record === undefined || Option.isNone(record.takeOver)) return record
   yield* begin(parts, record)
-  const { diverged: _diverged, restored: _restored, rivalCluster: _rival, ...kept } = record
+  const { diverged: _diverged, restored: _restored, rivalCluster: _rival, successor: _successor, ...kept } = record
   const taken: Record = {
     ...kept,
     clusterId: record.takeOver,

@@ -13,6 +13,7 @@ import * as Damage from "../repair/Damage.ts"
 import type { DkvError } from "../DkvError.ts"
 import type { FullOptions } from "../config/MemberOptions.ts"
 import * as FormerCluster from "../membership/FormerCluster.ts"
+import * as Successor from "../membership/Successor.ts"
 import * as Founding from "../membership/Founding.ts"
 import type { Parts } from "../Parts.ts"
 import type { MemberIdentity } from "../identity/MemberIdentity.ts"
@@ -80,6 +81,7 @@ export const open = Effect.fnUntraced(
     const pending = yield* Effect.forkScoped(Effect.andThen(Admission.admitPending(self, node), Effect.never))
     const restore = yield* Effect.forkScoped(Effect.andThen(RestoreStart.watch(self, node), Effect.never))
     const former = yield* Effect.forkScoped(FormerCluster.watch(self, node))
+    const successor = yield* Effect.forkScoped(Successor.watch(self, node))
     const data = yield* Effect.forkScoped(parts.watchData?.(self.update((same) => same)) ?? Effect.never)
     const failures: ReadonlyArray<Effect.Effect<never, unknown>> = [
       node.stopped,
@@ -87,6 +89,7 @@ export const open = Effect.fnUntraced(
       Fiber.join(pending),
       Fiber.join(restore),
       Fiber.join(former),
+      Fiber.join(successor),
       Fiber.join(data),
       Deferred.await(unreadable)
     ]

@@ -1,12 +1,12 @@
 /** Take-overs with the data of one survivor, with complete members and with crashes. */
 import { assert, describe, it } from "@effect/vitest"
 import { LogStore } from "@dkv/raft"
-import { Effect, Exit, Layer, Option } from "effect"
+import { Effect, Exit, Fiber, Layer, Option } from "effect"
 import { TestClock } from "effect/testing"
 import { MemberRecord } from "../../src/identity/MemberRecord.ts"
 import * as TakeOver from "../../src/repair/TakeOver.ts"
 import { type FaultyDisk, makeFaultyDisk } from "@dkv/fixtures/Disks"
-import { isUp, listOf, makeWorld, services, stop } from "@dkv/fixtures/Members"
+import { isUp, listOf, makeWorld, type Running, services, stop } from "@dkv/fixtures/Members"
 import { passing, until } from "@dkv/fixtures/VirtualTime"
 
 const names = ["dkv-0", "dkv-1", "dkv-2"]
@@ -22,7 +22,20 @@ const lost = Effect.gen(function*() {
   yield* passing(kv.write([{ _tag: "Put", key: bytes("k"), value: bytes("v") }], { timeoutMillis: 5000 }))
   yield* TestClock.adjust("1 second")
   for (const member of members) yield* stop(member)
-  return { disks, start: (at: number) => start(names[at]!, listOf(names), { disk: disks[at]! }) }
+  return { disks, start: (at: number) => start(names[at]!, listOf(names), { disk: disks[at]! }), startOther: start }
+})
+
+/** dkv-1 was recovered with this list, and a new member has joined it. */
+const replaced = Effect.fnUntraced(function*(listed: ReadonlyArray<string>) {
+  const { disks, start, startOther } = yield* lost
+  yield* takeOver(disks[1]!)
+  const survivor = yield* startOther("dkv-1", listOf(listed), { disk: disks[1]! })
+  yield* until(isUp(survivor))
+  yield* until(isUp(yield* startOther("new", listOf(["dkv-1", "new"]), { join: ["dkv-1:2380"] })))
+  const old = yield* Effect.forEach([0, 2], start)
+  /** Why an old member stops. */
+  const endOf = ({ ready }: Running) => Effect.flip(Effect.flatMap(ready, ({ dkv }) => dkv.stopped))
+  return { disks, endOf, old, start, survivor }
 })
 
 const partsOf = ({ parts }: FaultyDisk) => ({
@@ -200,6 +213,26 @@ describe("a take-over", () => {
       const why = yield* passing(Effect.flip(dkv.stopped))
       assert.match(why.message, /dkv-1 is listed with members of cluster \w+, which continues the same data/)
       assert.strictEqual(recordOf(disks[1]!).rivalCluster, Option.getOrThrow(recordOf(disks[0]!).clusterId))
+    }))
+
+  it.effect("stops the lost members for good if they return after another member has joined the survivor", () =>
+    Effect.gen(function*() {
+      const { disks, endOf, old, start, survivor } = yield* replaced(names)
+      for (const member of old) assert.include((yield* passing(endOf(member))).message, "was replaced")
+      yield* passing((yield* services(survivor)).client.put("k", "later"))
+      for (const member of [survivor, ...old]) yield* stop(member)
+
+      const again = yield* start(0)
+      assert.include(String(yield* passing(Effect.flip(Fiber.join(again.fiber)))), "was replaced")
+      yield* Effect.andThen(stop(again), takeOver(disks[0]!))
+      const { client } = yield* passing(services(yield* start(0)))
+      assert.deepStrictEqual(yield* passing(client.getString("k")), Option.some("v"))
+    }))
+
+  it.effect("of a copy that does not list the other members leaves their cluster running", () =>
+    Effect.gen(function*() {
+      const { endOf, old } = yield* replaced(["dkv-1"])
+      assert.isTrue(Option.isNone(yield* passing(Effect.timeoutOption(endOf(old[0]!), "30 seconds"))))
     }))
 
   it.effect("of two survivors leaves one cluster", () =>
