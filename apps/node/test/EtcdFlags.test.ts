@@ -301,7 +301,7 @@ it.effect("only a port with a URL of etcd serves other machines without certific
     assert.deepStrictEqual(yield* insecureWith("initial-cluster-token", "t"), {})
   }))
 
-it.effect("a refused URL keeps its password", () =>
+it.effect("the message for a refused URL leaves its password out", () =>
   Effect.gen(function*() {
     const { message } = yield* Effect.flip(read("--listen-client-urls=http://ann:secret@db1:2379"))
     assert.include(message, `"http://***@db1:2379" is no URL`)
