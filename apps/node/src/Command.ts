@@ -104,7 +104,7 @@ export const command = Command.make(
     }
     return yield* Effect.forEach([...notes, ...SettingWarnings.of(typed, settings)], (line) => Effect.logWarning(line))
       .pipe(
-        Effect.andThen(Launch.run(settings, typed.initialCluster !== undefined)),
+        Effect.andThen(Launch.run(settings)),
         Log.provide(settings.logLevel)
       )
   })

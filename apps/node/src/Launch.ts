@@ -22,8 +22,8 @@ export class LaunchError extends Schema.TaggedError<LaunchError>()("LaunchError"
 }) {}
 
 /** Runs the member until it has to stop, and fails with the reason. An interruption stops it gracefully. */
-export const run: (settings: Settings, isListed: boolean) => Effect.Effect<never, LaunchError> = Effect.fnUntraced(
-  function*(settings, isListed) {
+export const run: (settings: Settings) => Effect.Effect<never, LaunchError> = Effect.fnUntraced(
+  function*(settings) {
     const { listenPeerAddress, name } = settings
     const clients = [...MemberConfig.clientAddressesOf(settings), ...settings.plainClientAddresses ?? []].join(", ")
     yield* Effect.logInfo(
@@ -33,7 +33,7 @@ export const run: (settings: Settings, isListed: boolean) => Effect.Effect<never
     if (open !== undefined) yield* Effect.logWarning(open)
     yield* Effect.addFinalizer(() => Effect.logInfo(`${name} has stopped`))
     const context = yield* Layer.build(
-      DkvNode.layer({ ...DkvNode.fromConfig(settings), isListed, version }).pipe(
+      DkvNode.layer({ ...DkvNode.fromConfig(settings), listensFirst: true, version }).pipe(
         Layer.provide([layerExport(settings), ActorsRest.layer]),
         Layer.provide(Metrics.layerOwn())
       )

@@ -282,3 +282,24 @@ describe("the client port", () => {
       assert.isTrue(connected)
     }), 60_000)
 })
+
+it.live("a member without a list founds no cluster on an empty directory while its former cluster dials it", () =>
+  Effect.gen(function*() {
+    const directory = yield* temporaryDirectory
+    const [peer, client, ...ports] = yield* FreePorts.take(6)
+    const listen = (peer: number, client: number) =>
+      [`--listen-peer-address=localhost:${peer}`, `--listen-client-address=localhost:${client}`] as const
+    const bare = (name: string) => start([`--data-dir=${directory}/${name}`, ...listen(peer!, client!)])
+    const founder = yield* bare("lost")
+    yield* logged(founder, /serving clients/)
+    for (const [at, name] of ["b", "c"].entries()) {
+      const own = [`--name=${name}`, `--data-dir=${directory}/${name}`, ...listen(ports[at]!, ports[2 + at]!)]
+      const list = `--initial-cluster=${name}=localhost:${ports[at]}`
+      yield* logged(yield* start([...own, list, `--join=localhost:${peer}`]), /serving clients/)
+    }
+    founder.child.kill("SIGKILL")
+    yield* founder.ended
+    const empty = yield* bare("empty")
+    yield* logged(empty, /begins no second cluster/)
+    assert.notInclude(empty.log(), "serving clients")
+  }))

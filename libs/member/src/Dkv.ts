@@ -65,9 +65,9 @@ export const layer = <E, R>(
     yield* MemberMetrics.publish(self, full.version)
     const { clientPort, during } = yield* StartupPort.open(full, parts)
     yield* ControlHandlers.serve(self)
-    const isListed = options.isListed ?? !MemberOptions.isAlone(options)
+    const listensFirst = options.listensFirst ?? !MemberOptions.isAlone(options)
     const listening = Effect.raceFirst(FormerCluster.listen(self), Deferred.await(self.initialised))
-    const joining = (isListed ? listening : Effect.void).pipe(
+    const joining = (listensFirst ? listening : Effect.void).pipe(
       Effect.andThen(RestoreStart.settle(self, parts)),
       Effect.andThen(Bootstrap.run(self, parts.listenPeerAddress))
     )

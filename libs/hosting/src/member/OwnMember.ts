@@ -55,7 +55,8 @@ export const open: Durable.OpenMember = Effect.fnUntraced(
 
     const scope = yield* Scope.fork(yield* Effect.scope)
     const level: LogLevel.LogLevel = String.capitalize(config.logLevel)
-    const context = yield* WorkerLayers.layerProcess({ ...ConfigOptions.fromConfig(config), isListed, token }, runner)
+    const options = { ...ConfigOptions.fromConfig(config), listensFirst: true, token }
+    const context = yield* WorkerLayers.layerProcess(options, runner)
       .pipe(
         Layer.provide([Rest.layer, Layer.succeed(References.MinimumLogLevel, level)]),
         Layer.buildWithScope(scope)

@@ -49,10 +49,10 @@ export interface MemberOptions {
    */
   readonly keepLevel?: boolean | undefined
   /**
-   * Whether others may have joined an earlier cluster at this address. A member that is alone in its list then listens for them before
-   * it founds a cluster. Default: true with `initialCluster`.
+   * Others may have joined an earlier cluster at this address. With this, a member that founds a cluster alone first listens for them
+   * for 1.5 s. Default: true with `initialCluster`.
    */
-  readonly isListed?: boolean | undefined
+  readonly listensFirst?: boolean | undefined
   /** Turns authorization off for the whole cluster, once this member runs. Default false. */
   readonly disableAuth?: boolean | undefined
   /** Web sites whose pages may call this member from a browser: `scheme://host[:port]`, or `*` for all. Default: none. */
