@@ -189,6 +189,9 @@ export const backupUnsyncedBytesMax = 16 * 1024 * 1024
 /** By default, `Cluster.make` and `join` of `DistKv` fail if the member has not joined within this time. */
 export const embeddedJoinMillis = 30_000
 
+/** They get at least this time to found a cluster, because that includes `formerPeersMillis`. */
+export const embeddedFoundMillisMin = 5000
+
 /** The default interval between the backups of `Cluster` and `DistKv`. */
 export const embeddedBackupMillis = 60 * 60_000
 

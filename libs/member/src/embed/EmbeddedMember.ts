@@ -3,8 +3,8 @@
  * another member. `Cluster` and `DistKv` are built on it.
  */
 import { Control } from "@dkv/transport"
-import { Context, Effect, Layer, Option } from "effect"
-import type { Duration, Scope } from "effect"
+import { Context, Duration, Effect, Layer, Option } from "effect"
+import type { Scope } from "effect"
 import * as Dkv from "../Dkv.ts"
 import * as JoinCheck from "./JoinCheck.ts"
 import * as Limits from "../Limits.ts"
@@ -52,6 +52,11 @@ export const open = Effect.fnUntraced(function*(
   const opened = { ...parts, record: Layer.succeedContext(records), peerPort: Layer.succeedContext(port) }
   const hasCluster = Option.exists(stored, ({ clusterId }) => Option.isSome(clusterId))
   const joinTimeout = options.joinTimeout ?? Limits.embeddedJoinMillis
+  // A founder that its former cluster dials would wait for ever, and may have no log.
+  const foundingTimeout = Duration.max(
+    Duration.fromInputUnsafe(joinTimeout),
+    Duration.millis(Limits.embeddedFoundMillisMin)
+  )
   const checkPeer = (dkv: Dkv.Dkv["Service"], peer: string, occasion: "restart" | "join") =>
     Effect.provide(
       // A running member has a record.
@@ -67,7 +72,8 @@ export const open = Effect.fnUntraced(function*(
         // The first address stays the name when the member moves.
         name: Option.getOrUndefined(stored)?.name ?? options.peerAddress,
         join: peer === undefined ? undefined : [peer],
-        joinTimeout: peer === undefined ? undefined : joinTimeout,
+        listensFirst: true,
+        joinTimeout: peer === undefined ? foundingTimeout : joinTimeout,
         backupInterval: options.backupInterval ?? Limits.embeddedBackupMillis
       }
       const member = NodeBackups.around(Dkv.layer(full, opened), full)

@@ -88,6 +88,17 @@ const remove = ({ client }: Cluster.Cluster, name: string) =>
   eventually(Effect.catchIf(client.leaveMember(name), ({ detail }) => detail === "NotFound", () => Effect.void))
 
 describe("Cluster", () => {
+  it.live("a founder that has lost its data founds no second cluster while the first one dials it", () =>
+    Effect.gen(function*() {
+      const network = yield* pipes
+      const place = yield* placeIn(network)
+      const founder = yield* Cluster.make(place)
+      for (const _ of [1, 2]) yield* Cluster.make({ ...yield* placeIn(network), peer: founder.address })
+      yield* Effect.andThen(voters(founder, 3), founder.shutdown)
+      const error = yield* Effect.flip(Cluster.make({ ...place, home: `${place.home}-empty`, joinTimeout: 100 }))
+      assert.include(error.message, "begins no second cluster")
+    }).pipe(quiet))
+
   for (const [name, making] of [["pipes in memory", pipes], ["TLS", tls]] as const) {
     it.live(`over ${name}, three members join, serve clients, restart and leave`, () =>
       Effect.gen(function*() {
