@@ -51,6 +51,6 @@ const programBytes = 256 * 1024 ** 2
 /** The messages of a member name the flags of `dkv`. An application has only their variables. A command keeps its flags. */
 export const withoutFlags = (message: string): string =>
   message.replace(/--name \S+ \(or (\S+)\)/, "$1").replaceAll(
-    /(?<=^|[ (])(?<!(?<![\w/.-])dkv(?:ctl)? .*)--([a-z-]+)/g,
+    /(?<=^|[ (])(?<!(?<![\w/.-])dkv(?:ctl)? [^`]*)--([a-z-]+)/g,
     (text, name) => Object.values(MemberSettings.settings).find(({ flag }) => flag === name)?.variable ?? text
   )

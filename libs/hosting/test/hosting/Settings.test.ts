@@ -53,6 +53,10 @@ it("a message names variables, except in a command", () => {
     MemberDefaults.withoutFlags("set --name, or run dkv recover --name a"),
     "set DKV_NAME, or run dkv recover --name a"
   )
+  assert.strictEqual(
+    MemberDefaults.withoutFlags("run `dkvctl cert create --dir a`, and give them with --certs-dir"),
+    "run `dkvctl cert create --dir a`, and give them with DKV_CERTS_DIR"
+  )
 })
 
 it.effect.each<[number, number]>([[256, 256], [512, 256], [2048, 1792]])(
