@@ -65,13 +65,19 @@ export const layer = <E, R>(
     yield* MemberMetrics.publish(self, full.version)
     const { clientPort, during } = yield* StartupPort.open(full, parts)
     yield* ControlHandlers.serve(self)
-    const listensFirst = options.listensFirst ?? !MemberOptions.isAlone(options)
+    const listens = (options.listensFirst ?? !MemberOptions.isAlone(options)) && FormerCluster.beginsAlone(self)
     const listening = Effect.raceFirst(FormerCluster.listen(self), Deferred.await(self.initialised))
-    const joining = (listensFirst ? listening : Effect.void).pipe(
+    const joining = (listens ? listening : Effect.void).pipe(
       Effect.andThen(RestoreStart.settle(self, parts)),
       Effect.andThen(Bootstrap.run(self, parts.listenPeerAddress))
     )
-    yield* during(Bootstrap.within(self, joining, options.joinTimeout), WaitingMember.withoutCluster(full, self))
+    // Clients wait while the member listens. A refusal would fail a script that calls right after the start.
+    const usualMillis = listens ? Limits.formerPeersMillis : 0
+    yield* during(
+      Bootstrap.within(self, joining, options.joinTimeout),
+      WaitingMember.withoutCluster(full, self),
+      usualMillis
+    )
     const store = yield* during(Layer.build(layerStore(full, parts, self)), WaitingMember.opening(full, self))
     return Layer.effect(Dkv, run(full, self)).pipe(
       Layer.provideMerge(ClientSide.layer(full, self, { ...parts, clientPort })),

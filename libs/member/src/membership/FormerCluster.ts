@@ -21,13 +21,17 @@ export const check = (self: MemberIdentity): Effect.Effect<void, MemberStopped> 
     return rivalCluster === undefined ? Effect.void : Effect.fail(stopped(self, rivalCluster))
   })
 
+/** Whether the member is about to begin a cluster, and has no other member to ask. */
+export const beginsAlone = (self: MemberIdentity): boolean => {
+  const { initialCluster, initialClusterState, joins } = self.options
+  const { clusterId, restored } = self.record()
+  const isNew = Option.isNone(clusterId) && initialClusterState === "new" && !joins
+  return initialCluster.length <= 1 && (isNew || restored?.stage === "unused")
+}
+
 /** Returns if the member may go on to find or found its cluster, or to run on restored data. */
 export const listen = Effect.fnUntraced(
   function*(self: MemberIdentity): Effect.fn.Return<void, never, PeerPort.PeerPort> {
-    const { initialCluster, initialClusterState, joins } = self.options
-    const { clusterId, restored } = self.record()
-    const isNew = Option.isNone(clusterId) && initialClusterState === "new" && !joins
-    if (initialCluster.length > 1 || !(isNew || restored?.stage === "unused")) return
     const other = yield* Effect.timeoutOption(nextDial(self), Limits.formerPeersMillis)
     if (Option.isNone(other)) return
     const reason = `${dialledBy(self, other.value)}, so it begins no second cluster. To return to that cluster, ` +

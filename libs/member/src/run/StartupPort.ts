@@ -8,10 +8,11 @@ import type { Parts } from "../Parts.ts"
 import { layerOrigins } from "./ClientSide.ts"
 
 export interface StartupPort<E, R> {
-  /** Runs a step of the start. If it takes longer than `Limits.waitingPortMillis`, `standIn` serves the port until its end. */
+  /** Runs a step of the start. If it takes `Limits.waitingPortMillis` longer than `usualMillis`, `standIn` serves the port until its end. */
   readonly during: <A, E2, R2, R3>(
     step: Effect.Effect<A, E2, R2>,
-    standIn: Layer.Layer<Gateways.Gateways, never, R3>
+    standIn: Layer.Layer<Gateways.Gateways, never, R3>,
+    usualMillis?: number
   ) => Effect.Effect<A, E2, R2 | R3>
   /** Gives the port to the gateways of the running member, and closes it before them. */
   readonly clientPort: Parts<E, R>["clientPort"]
@@ -30,10 +31,10 @@ export const open = Effect.fnUntraced(function*<E, R>(
   const shared = Option.getOrElse(yield* Effect.serviceOption(Layer.CurrentMemoMap), Layer.makeMemoMapUnsafe)
   yield* Layer.buildWithMemoMap(port, shared, scope)
   return {
-    during: (step, standIn) => {
+    during: (step, standIn, usualMillis = 0) => {
       const serving = Layer.launch(Layer.fresh(Layer.provide(Layer.effectDiscard(serve), standIn))).pipe(
         Effect.tapDefect((defect) => Effect.logError("the client port cannot answer during the start", defect)),
-        Effect.delay(Limits.waitingPortMillis)
+        Effect.delay(usualMillis + Limits.waitingPortMillis)
       )
       return Effect.acquireUseRelease(Effect.forkChild(serving), () => step, Fiber.interrupt)
     },
