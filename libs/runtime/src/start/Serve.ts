@@ -63,7 +63,8 @@ const start = async (options: ServeOptions, openMember: Durable.OpenMember): Pro
   const open = async (): Promise<App.Opened> => {
     if (store !== undefined && "dataDirectory" in store) {
       checkBuildOutput(resolve(store.dataDirectory))
-      if (vite !== undefined) await ViteFiles.refuseIfServed(vite, resolve(store.dataDirectory))
+      const server = vite ?? ViteFiles.ofProject()
+      if (server !== undefined) await ViteFiles.refuseIfServed(server, resolve(store.dataDirectory))
     }
     const runner = Durable.runner(durable, DirectoryWait.waiting(openMember))
     const opened = await ShutdownSignals.whileStarting(() => App.open(program, runner, logger))

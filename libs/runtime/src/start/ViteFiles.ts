@@ -2,14 +2,24 @@
  * The development server of Vite hands out the files of a project to anyone who reaches it. This asks Vite whether that includes
  * the data directory. Source: Vite 8, "Server Options", `server.fs.allow` and `server.fs.deny`.
  */
-// @effect-diagnostics asyncFunction:off
+// @effect-diagnostics asyncFunction:off processEnv:off
 import { createRequire } from "node:module"
-import { join } from "node:path"
+import { join, resolve } from "node:path"
+import { pathToFileURL } from "node:url"
+import { existsSync } from "node:fs"
 import { ActorsError } from "../base/errors/ActorsError.ts"
 
 interface Vite {
   readonly resolveConfig: (inline: object, command: "serve") => Promise<unknown>
   readonly isFileLoadingAllowed: (config: unknown, path: string) => boolean
+}
+
+/** The Vite that the project names. It may run beside the program, or as its middleware. Production runs no such server. */
+export const ofProject = (): string | undefined => {
+  if (process.env.NODE_ENV === "production" || process.env.VITEST !== undefined) return undefined
+  if (!existsSync("node_modules/vite") || !existsSync("package.json")) return undefined
+  const { dependencies, devDependencies } = createRequire(resolve("package.json"))("./package.json")
+  return "vite" in { ...dependencies, ...devDependencies } ? pathToFileURL("node_modules/vite/").href : undefined
 }
 
 /** `folder` is the URL of the package. Unlike `import`, `require` leads no bundler into it. */

@@ -35,6 +35,9 @@ export const tryIn = async (stage: Stage.Stage): Promise<void> => {
     process.exit(0)`
   const elsewhere = Shell.withVariables(stage, { DKV_DATA_DIR: "not-denied" })
   assert.match(await Shell.run("node", ["--input-type=module", "-e", withoutDeny], elsewhere), /Vite would hand out/)
+  const besideVite = `await import("./counter.js").catch((error) => console.log(error.message))
+    process.exit(0)`
+  assert.match(await Shell.run("node", ["--input-type=module", "-e", besideVite], elsewhere), /Vite would hand out/)
   await Stage.withServer(stage, "node counter.js", async (first) => {
     await until(async () => first.log().includes("console at"))
     const remote = { DKV_ACTORS_ENDPOINTS: new URL(stage.memberUrl).host, DKV_ACTORS_PREFIX: "remote/" }
