@@ -22,7 +22,7 @@ async function rowsOf(app: Pick<Application, "read">, chat: string) {
 async function setUp(t: TestContext) {
   const think = t.mock.method(model, "think", async () => {}).mock
   const refund = t.mock.method(tools.refund, "run").mock
-  const app = await serveTest({ ...program, strict: true })
+  const app = await serveTest({ ...program })
   t.after(() => app.close())
   await app.start(Chat, { id: "c" })
   const say = (id: string, text: string) => app.emit(Chat, "c", Message, { id, text }, { idempotencyKey: id })

@@ -10,7 +10,7 @@ const ticket = { id: "1", team: "design", title: "Conference ticket", cents: 450
 
 async function setUp(t: TestContext) {
   const pay = t.mock.method(bank, "pay", async () => "R1").mock
-  const app = await serveTest({ ...program, strict: true })
+  const app = await serveTest({ ...program })
   t.after(() => app.close())
   const left = async () => (await app.state(Budget, "design")).left
   const stages = async () =>

@@ -209,7 +209,7 @@ describe("a replay", () => {
   it("ends if the body hangs outside of its steps", async () => {
     const file = await savedAfter("1 second", (run) => run.step("a", () => 1))
     const app = await open({ workflows: [flowOf(() => new Promise(() => {}))], patience: 20 })
-    expect((await app.replay(file)).difference).toContain("waits for something that is no step")
+    expect((await app.replay(file)).difference).toContain("does not come from the run")
   })
 
   it("is not spoiled by a breakpoint that outlasts the patience", async () => {
@@ -341,7 +341,7 @@ it("a run that goes on during its save is saved as it was at one revision", asyn
   const slow = { ...store, client: { ...store.client, stream } }
   const { rows, status, steps } = await Effect.runPromise(SavedRun.save(slow, { name: "Flow", id: "a" }))
   expect((await app.workflows.show(Flow, "a")).status).toBe("completed")
-  expect([status, steps.length, rows.map(({ envelope }) => envelope.tag)]).toEqual(["suspended", 1, ["head", "run"]])
+  expect([status, steps.length, rows.map(({ envelope }) => envelope.tag)]).toEqual(["suspended", 2, ["head", "run"]])
 })
 
 it("a wrong file is refused with its name and the remedy", async () => {
@@ -355,7 +355,7 @@ it("a wrong file is refused with its name and the remedy", async () => {
       [`${folder}/missing.json`, /cannot be read: ENOENT/],
       [write(text.slice(0, -20)), /is damaged: it is no JSON .*Save the run again/],
       [write("null"), /is no saved run: make one with dkvctl workflows save/],
-      [changed({ version: 2, steps: 5 }), /has version 2 .* up to version 1: upgrade dkv/],
+      [changed({ version: 3, steps: 5 }), /has version 3 .* up to version 2: upgrade dkv/],
       [changed({ rows: [] }), /is damaged: it lacks the start/],
       [changed({ steps: [{ kind: "step" }] }), /is damaged: .*steps.*name/]
     ] as const

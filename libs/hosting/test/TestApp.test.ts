@@ -47,14 +47,14 @@ const order = (ship: () => Promise<string> = async () => "shipped") =>
   })
 
 it("a skip waits for real work, and Date follows it only in the application", async () => {
-  const [Diary, original] = [diary(() => setTimeout(50).then(() => readFile(import.meta.filename))), Date]
+  const Diary = diary(() => setTimeout(50).then(() => readFile(import.meta.filename)))
   const app = await open({ actors: [Diary] })
   await app.send(Diary, "ann").note(undefined, { delay: "10 days" })
   await app.skip("30 days")
   expect([await app.state(Diary, "ann"), app.now()]).toEqual([[10, 10], 30 * day])
   expect(Date.now()).not.toBe(app.now())
   await app.close()
-  expect(Date).toBe(original)
+
   await expect(app.skip(1)).rejects.toThrow("closed")
 })
 
@@ -72,7 +72,7 @@ it("a result that cannot come fails the test, and can be awaited again after a r
   const Order = order()
   const app = await open({ patience: 50 })
   const result = app.execute(Order, { id: "a" })
-  await expect(result).rejects.toThrow("no timer is left")
+  for (let twice = 0; twice < 2; twice++) await expect(result).rejects.toThrow(/^the workflow Order "a" is blocked/)
   await app.deploy({ workflows: [Order] })
   await expect(result).rejects.toThrow("not approved")
 })

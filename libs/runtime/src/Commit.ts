@@ -21,7 +21,7 @@ import { Effect, Option } from "effect"
 import type { PersistedQueue } from "effect/persistence"
 import { Offering } from "./persistence/queue/Elements.ts"
 import { Actors } from "./actors/ActorsService.ts"
-import * as Changes from "./storage/Changes.ts"
+import * as Changes from "@dkv/shards/storage/Changes"
 
 /**
  * The value of a key, with the writes of this handler. If another writer changes the key before the commit, the handler runs again.

@@ -18,12 +18,12 @@ import * as ActorDefinitions from "./actors/ActorDefinitions.ts"
 import { Actors } from "./actors/ActorsService.ts"
 import type { AdminError } from "./admin/AdminError.ts"
 import * as Subscriptions from "./admin/Subscriptions.ts"
-import * as Limits from "./base/Limits.ts"
-import type { Entry, ReadOptions } from "./streams/Reader.ts"
-import { codecOf } from "./workflows/journal/Exits.ts"
-import * as Appends from "./workflows/steps/Appends.ts"
-import * as OptionChecks from "./base/OptionChecks.ts"
-import * as ValueText from "./base/ValueText.ts"
+import * as Limits from "@dkv/shards/base/Limits"
+import type { Entry, ReadOptions } from "@dkv/shards/streams/Reader"
+import { codecOf } from "@dkv/workflows/journal/Exits"
+import * as Appends from "@dkv/workflows/steps/Appends"
+import * as OptionChecks from "@dkv/shards/base/OptionChecks"
+import * as ValueText from "@dkv/shards/base/ValueText"
 
 export type { Entry, ReadOptions }
 

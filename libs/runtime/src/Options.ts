@@ -4,12 +4,12 @@ import type { Client } from "@dkv/client"
 import { Address, SizeText } from "@dkv/protocol"
 import { Config, Duration, Effect, Option, Result } from "effect"
 import { RunnerAddress, ShardingConfig } from "effect/cluster"
-import { ActorsError } from "./base/errors/ActorsError.ts"
-import { millisOf, retentionMillisOf } from "./base/time/Durations.ts"
-import * as Limits from "./base/Limits.ts"
+import { ActorsError } from "@dkv/shards/base/errors/ActorsError"
+import { millisOf, retentionMillisOf } from "@dkv/shards/base/time/Durations"
+import * as Limits from "@dkv/shards/base/Limits"
 import * as Retention from "./retention/Retention.ts"
-import * as OptionChecks from "./base/OptionChecks.ts"
-import * as ValueText from "./base/ValueText.ts"
+import * as OptionChecks from "@dkv/shards/base/OptionChecks"
+import * as ValueText from "@dkv/shards/base/ValueText"
 
 type Sharding = ShardingConfig.ShardingConfig["Service"]
 

@@ -31,23 +31,23 @@ import {
 } from "effect"
 import type { DurableDeferred, Workflow, WorkflowEngine } from "effect/workflow"
 import { dateOf, delayOf } from "./actors/ActorClient.ts"
-import { isDate } from "./base/time/Dates.ts"
-import * as Limits from "./base/Limits.ts"
-import { type Body, nothing } from "./workflows/body/Body.ts"
-import * as Task from "./workflows/body/Task.ts"
-import * as Exits from "./workflows/journal/Exits.ts"
-import { inRun } from "./workflows/steps/ActorSteps.ts"
-import * as Steps from "./workflows/steps/Steps.ts"
-import * as WaitSteps from "./workflows/steps/WaitSteps.ts"
+import { isDate } from "@dkv/shards/base/time/Dates"
+import * as Limits from "@dkv/shards/base/Limits"
+import { type Body, nothing } from "@dkv/workflows/body/Body"
+import * as Task from "@dkv/workflows/body/Task"
+import * as Exits from "@dkv/workflows/journal/Exits"
+import { inRun } from "@dkv/workflows/steps/ActorSteps"
+import * as Steps from "@dkv/workflows/steps/Steps"
+import * as WaitSteps from "@dkv/workflows/steps/WaitSteps"
 import { randomUUID } from "node:crypto"
 import type { Limit } from "./WorkflowSettings.ts"
-import { unlessRecorded } from "./workflows/body/InvalidTime.ts"
+import { unlessRecorded } from "@dkv/workflows/body/InvalidTime"
 
+export { emit, event } from "@dkv/workflows/Events"
+export { start, type StartOptions } from "@dkv/workflows/starts/StartWithOptions"
+export { label, log } from "@dkv/workflows/steps/LabelsAndLog"
 export * from "./admin/runs/RunAdmin.ts"
 export { changes } from "./admin/Subscriptions.ts"
-export { emit, event } from "./workflows/Events.ts"
-export { start, type StartOptions } from "./workflows/starts/StartWithOptions.ts"
-export { label, log } from "./workflows/steps/LabelsAndLog.ts"
 export { configure, type Limit } from "./WorkflowSettings.ts"
 
 type InWorkflow = WorkflowEngine.WorkflowInstance
@@ -114,6 +114,7 @@ export const step = <R, Success extends Schema.Top = Schema.Void, Error extends 
       context,
       successSchema,
       errorSchema,
+      source: work,
       work: workOf({ successSchema, errorSchema }, Effect.isEffect(work) ? () => work : work),
       undo: undo && { ...nothing, workOf: (result) => workOf(nothing, (attempt) => undo(result, attempt)) },
       hasReturned: () => hasReturned
@@ -135,7 +136,11 @@ export const sleep = (
         Effect.catchDefect((defect) =>
           Effect.sync(() => (unlessRecorded(body.state.journal.entries, step, defect), 0))
         ),
-        Effect.flatMap((time) => WaitSteps.sleep(body, step.name, time))
+        Effect.flatMap((time) =>
+          WaitSteps.sleep(body, step.name, time, {
+            until: isDate(duration) ? Math.ceil(body.state.turn.at + time) : undefined
+          })
+        )
       )
     }
   )
@@ -163,14 +168,10 @@ export const uuid: Effect.Effect<string, never, InWorkflow> = Effect.suspend(() 
 
 /** False in a run that has passed this point with code that lacked the marker, and otherwise true. The answer of a run never changes. */
 export const since = (marker: string): Effect.Effect<boolean, never, InWorkflow> =>
-  inBody("since", marker, (body, context) =>
+  inBody("since", marker, ({ host, state }) =>
     Effect.sync(() => {
-      const { host, markers, state } = body
-      markers.add(marker)
-      const stored = state.journal.entries.get(`marker/${marker}`)?.exit
-      if (stored?._tag === "Success") return stored.value === true
-      host.input({ _tag: "Mark", marker, isInRace: body.isInRace(context) })
-      return state.isNewGround
+      host.input({ _tag: "Mark", marker })
+      return state.answers.get(marker) === true
     }))
 
 /**

@@ -2,10 +2,10 @@
 import { noMember } from "./start/Durable.ts"
 import type { Application } from "./promise/App.ts"
 import { type ServeOptions, serveWith } from "./start/Serve.ts"
-import type { WithTexts } from "./base/time/Durations.ts"
+import type { WithTexts } from "@dkv/shards/base/time/Durations"
 
+export { ActorsError } from "@dkv/shards/base/errors/ActorsError"
 export type { Problem } from "./actors/StoredCheck.ts"
-export { ActorsError } from "./base/errors/ActorsError.ts"
 export * from "./promise.ts"
 export { checkStored, connect, type ConnectOptions, type ServeOptions } from "./start/Serve.ts"
 

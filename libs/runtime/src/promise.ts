@@ -1,8 +1,8 @@
 /** Actors and workflows as async functions. */
+export { ActorError } from "@dkv/shards/base/errors/ActorError"
+export { ActorsError } from "@dkv/shards/base/errors/ActorsError"
+export { PayloadError } from "@dkv/shards/base/errors/PayloadError"
 export { nodeListener } from "./Actors.ts"
-export { ActorError } from "./base/errors/ActorError.ts"
-export { ActorsError } from "./base/errors/ActorsError.ts"
-export { PayloadError } from "./base/errors/PayloadError.ts"
 export type { Authorize } from "./http/Authorization.ts"
 export { actor } from "./promise/Actor.ts"
 export type { App, Application, Program } from "./promise/App.ts"

@@ -1,14 +1,14 @@
 import { Actors } from "@dkv/hosting"
 import { Client } from "@dkv/client"
-import { inVirtualTime } from "@dkv/fixtures/Members"
 import { assert, it } from "@effect/vitest"
 import { Cause, Clock, Effect, Exit, Fiber, Layer, Option, Queue, Schema, Stream } from "effect"
 import { PersistedQueue } from "effect/persistence"
 import { Rpc } from "effect/rpc"
 import { Actor, Commit } from "../src/index.ts"
-import * as Limits from "../src/base/Limits.ts"
+import * as Limits from "@dkv/shards/base/Limits"
 import { DkvPersistedQueue } from "../src/persistence.ts"
 import * as Runners from "./Runners.ts"
+import { inVirtualTime } from "./Virtual.ts"
 
 class TooLittle extends Schema.TaggedError<TooLittle>()("TooLittle", { balance: Schema.Int }) {}
 

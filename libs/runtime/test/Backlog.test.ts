@@ -4,7 +4,7 @@ import { Array as Arr, Effect } from "effect"
 import { ClusterSchema, Entity } from "effect/cluster"
 import { Rpc } from "effect/rpc"
 import { MemoryBudget } from "../src/internal.ts"
-import * as Limits from "../src/base/Limits.ts"
+import * as Limits from "@dkv/shards/base/Limits"
 import * as Runners from "./Runners.ts"
 import { test } from "./Virtual.ts"
 

@@ -2,10 +2,10 @@
 import { assert, it } from "@effect/vitest"
 import { Clock, Duration, Effect, Schema } from "effect"
 import { Rpc } from "effect/rpc"
-import * as Limits from "../src/base/Limits.ts"
+import * as Limits from "@dkv/shards/base/Limits"
 import { Actor } from "../src/index.ts"
-import { CommitLinger } from "../src/storage/CommitLinger.ts"
-import { withSleep } from "../src/workflows/body/BodyScheduler.ts"
+import { CommitLinger } from "@dkv/shards/storage/CommitLinger"
+import { withSleep } from "@dkv/workflows/body/BodyScheduler"
 import * as Runners from "./Runners.ts"
 import { millisOf, test } from "./Virtual.ts"
 

@@ -1,5 +1,4 @@
 /** Effect's own entities, singletons and cron jobs. */
-import { inVirtualTime } from "@dkv/fixtures/Members"
 import { assert, it } from "@effect/vitest"
 import {
   Array as Arr,
@@ -19,9 +18,10 @@ import {
 import { ClusterCron, ClusterSchema, Entity, Singleton } from "effect/cluster"
 import { Rpc } from "effect/rpc"
 import { Commit } from "../src/index.ts"
-import * as Limits from "../src/base/Limits.ts"
+import * as Limits from "@dkv/shards/base/Limits"
 import { MemoryBudget } from "../src/internal.ts"
 import * as Runners from "./Runners.ts"
+import { inVirtualTime } from "./Virtual.ts"
 
 const { Persisted, WithTransaction } = ClusterSchema
 

@@ -1,7 +1,7 @@
 /** The budgets of a runner follow one number. */
 import { assert, it } from "@effect/vitest"
 import { ConfigProvider, Effect, Result } from "effect"
-import * as Limits from "../src/base/Limits.ts"
+import * as Limits from "@dkv/shards/base/Limits"
 import { Options } from "../src/internal.ts"
 import * as Runners from "./Runners.ts"
 import { test } from "./Virtual.ts"

@@ -1,13 +1,13 @@
-import { inVirtualTime } from "@dkv/fixtures/Members"
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Latch, Metric, Option, Schema, Tracer } from "effect"
 import { Entity } from "effect/cluster"
 import { Rpc } from "effect/rpc"
 import { Actor } from "../src/index.ts"
-import * as Limits from "../src/base/Limits.ts"
+import * as Limits from "@dkv/shards/base/Limits"
 import { MemoryBudget } from "../src/internal.ts"
-import { Changes } from "../src/storage/Changes.ts"
+import { Changes } from "@dkv/shards/storage/Changes"
 import * as Runners from "./Runners.ts"
+import { inVirtualTime } from "./Virtual.ts"
 
 const Counter = Actor.make("Counter", { state: Schema.Int, initial: 0, calls: [Rpc.make("Add")] })
 

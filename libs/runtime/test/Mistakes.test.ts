@@ -1,10 +1,10 @@
-import { inVirtualTime } from "@dkv/fixtures/Members"
 import { assert, it } from "@effect/vitest"
 import { Cause, Effect, Exit, type Layer, Schema } from "effect"
 import type { Sharding } from "effect/cluster"
 import { Rpc } from "effect/rpc"
 import { Actor, type Actors } from "../src/index.ts"
 import * as Runners from "./Runners.ts"
+import { inVirtualTime } from "./Virtual.ts"
 
 const Gate = Actor.make("Gate", {
   state: Schema.Int,

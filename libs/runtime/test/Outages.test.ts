@@ -1,6 +1,5 @@
 /** Commits and calls that fail, or arrive late, at a chosen moment. */
 import { ClientError } from "@dkv/client"
-import { inVirtualTime } from "@dkv/fixtures/Members"
 import { assert, it } from "@effect/vitest"
 import { Deferred, Effect, Fiber, Option, Schema, Stream } from "effect"
 import { ClusterSchema, Entity } from "effect/cluster"
@@ -9,6 +8,7 @@ import { Socket } from "effect/socket"
 import { Actor, Commit } from "../src/index.ts"
 import type { Transport } from "../src/internal.ts"
 import * as Runners from "./Runners.ts"
+import { inVirtualTime } from "./Virtual.ts"
 
 const { Persisted, WithTransaction } = ClusterSchema
 

@@ -5,7 +5,7 @@ import { Array as Arr, Cron, Deferred, Effect, Fiber, Option, Schema } from "eff
 import { ClusterCron, ClusterSchema, Entity, Snowflake } from "effect/cluster"
 import { Rpc } from "effect/rpc"
 import { Actor, Commit } from "../src/index.ts"
-import * as Limits from "../src/base/Limits.ts"
+import * as Limits from "@dkv/shards/base/Limits"
 import * as Runners from "./Runners.ts"
 import { failureOf, millisOf, test } from "./Virtual.ts"
 

@@ -2,7 +2,7 @@
 import { assert } from "@effect/vitest"
 import { Array as Arr, Effect, Latch, Schema } from "effect"
 import { Rpc } from "effect/rpc"
-import * as Limits from "../src/base/Limits.ts"
+import * as Limits from "@dkv/shards/base/Limits"
 import { Actor } from "../src/index.ts"
 import * as Runners from "./Runners.ts"
 import { test } from "./Virtual.ts"

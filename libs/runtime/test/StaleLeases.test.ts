@@ -4,8 +4,8 @@ import * as FreePorts from "@dkv/testing/FreePorts"
 import { assert, it } from "@effect/vitest"
 import { Effect, Option } from "effect"
 import * as StaleLeases from "../src/start/StaleLeases.ts"
-import * as Tcp from "../src/network/Tcp.ts"
-import { Layout } from "../src/storage/Layout.ts"
+import * as Tcp from "@dkv/shards/network/Tcp"
+import { Layout } from "@dkv/shards/storage/Layout"
 
 it.live("a start ends the leases of runners whose ports are closed, and no others", () =>
   Effect.gen(function*() {

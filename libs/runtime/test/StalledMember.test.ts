@@ -2,7 +2,7 @@
 import { ClientError } from "@dkv/client"
 import { assert } from "@effect/vitest"
 import { Effect, Layer } from "effect"
-import * as StalledMember from "../src/placement/failover/StalledMember.ts"
+import * as StalledMember from "@dkv/shards/placement/failover/StalledMember"
 import * as Runners from "./Runners.ts"
 import { test } from "./Virtual.ts"
 

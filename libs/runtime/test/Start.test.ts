@@ -2,7 +2,7 @@
 import { ClientError } from "@dkv/client"
 import { assert } from "@effect/vitest"
 import { Effect, Layer } from "effect"
-import * as Limits from "../src/base/Limits.ts"
+import * as Limits from "@dkv/shards/base/Limits"
 import * as Runners from "./Runners.ts"
 import { failureOf, test } from "./Virtual.ts"
 

@@ -1,15 +1,14 @@
 /** Persisted streams whose callers are slow or gone. */
 import { ClientError } from "@dkv/client"
-import { inVirtualTime } from "@dkv/fixtures/Members"
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Latch, Logger, Schema, Stream } from "effect"
 import { ClusterSchema, Entity } from "effect/cluster"
 import { Rpc } from "effect/rpc"
 import { MessageRepairs, type Store } from "../src/admin.ts"
-import * as Limits from "../src/base/Limits.ts"
-import * as Records from "../src/storage/Records.ts"
+import * as Limits from "@dkv/shards/base/Limits"
+import * as Records from "@dkv/shards/storage/Records"
 import * as Runners from "./Runners.ts"
-import { failureOf } from "./Virtual.ts"
+import { failureOf, inVirtualTime } from "./Virtual.ts"
 
 const Source = Entity.make("Source", [
   Rpc.make("Numbers", { success: Schema.Int, stream: true }),

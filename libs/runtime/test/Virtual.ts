@@ -1,12 +1,17 @@
 /** Tests in virtual time. */
-import { inVirtualTime, type world } from "@dkv/fixtures/Members"
+import * as Members from "@dkv/fixtures/Members"
 import { it } from "@effect/vitest"
 import { Cause, Duration, Effect, Exit, type Layer, type Scope } from "effect"
+import * as Slices from "@dkv/workflows/turns/Slices"
+
+/** No time passes while a body waits for its turn, because that needs the real event loop. */
+export const inVirtualTime: typeof Members.inVirtualTime = (test, secondsMax) =>
+  Members.inVirtualTime(test, secondsMax, Slices.isIdle)
 
 /** A test that hangs fails while virtual time still passes, because its runners need time to stop. */
 export const test = (
   name: string,
-  body: () => Effect.Effect<void, unknown, Scope.Scope | Layer.Success<typeof world>>,
+  body: () => Effect.Effect<void, unknown, Scope.Scope | Layer.Success<typeof Members.world>>,
   millisMax = 60_000
 ): void => it.effect(name, () => inVirtualTime(Effect.timeout(body(), millisMax), 600 + millisMax / 1000))
 

@@ -9,7 +9,7 @@ if (cluster.isPrimary) {
   for (const worker of workers) worker.process.kill()
 } else {
   const { Effect, Scope } = await import("effect")
-  const Tcp = await import("../src/network/Tcp.ts")
+  const Tcp = await import("@dkv/shards/network/Tcp")
   const address = { host: "127.0.0.1", port: Number(process.argv[2]) }
   const outcome = Effect.flatMap(Tcp.make(undefined, true), ({ listen }) => listen(address, "", () => Effect.void))
     .pipe(

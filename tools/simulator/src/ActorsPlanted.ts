@@ -4,21 +4,21 @@ import type { Planted } from "./Planted.ts"
 
 const hangs = "the load does not end"
 
-const sharedJournal = "libs/runtime/src/workflows/journal/SharedJournal.ts"
+const sharedJournal = "libs/workflows/src/journal/SharedJournal.ts"
 
 export const planted: ReadonlyArray<Planted> = [
   {
     name: "commit without the fence",
     // Two owners write the same chunk of a stream, and its caller acknowledges the wrong one.
     breaks: [rules.fence, rules.stream],
-    file: "libs/runtime/src/storage/Commits.ts",
+    file: "libs/shards/src/storage/Commits.ts",
     find: "changes.toTransaction(fence)",
     replace: "changes.toTransaction([])"
   },
   {
     name: "commit actors without the fence",
     breaks: [rules.fence],
-    file: "libs/runtime/src/storage/GroupCommit.ts",
+    file: "libs/shards/src/storage/GroupCommit.ts",
     find: "changes.created.set(unit.lock.key, unit.lock.revision)",
     replace: ""
   },
@@ -39,21 +39,21 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "commit without the revisions that were read",
     breaks: [rules.isolated, rules.twice],
-    file: "libs/runtime/src/storage/Changes.ts",
+    file: "libs/shards/src/storage/Changes.ts",
     find: "if (!this.expected.has(key))",
     replace: "if (false)"
   },
   {
     name: "commit a call whose connection is sealed",
     breaks: [rules.twice, rules.refused],
-    file: "libs/runtime/src/storage/CallReceipts.ts",
+    file: "libs/shards/src/storage/CallReceipts.ts",
     find: "changes.created.set(this.key, this.created)",
     replace: ""
   },
   {
     name: "overwrite receipts that are not acknowledged",
     breaks: [rules.twice, rules.refused],
-    file: "libs/runtime/src/storage/CallReceipts.ts",
+    file: "libs/shards/src/storage/CallReceipts.ts",
     find: "until <= this.acknowledged",
     replace: "until < Infinity"
   },
@@ -102,14 +102,14 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "erase the fields of a newer program",
     breaks: [rules.fields],
-    file: "libs/runtime/src/storage/encoding/State.ts",
+    file: "libs/shards/src/storage/encoding/State.ts",
     find: "UnknownFields.restore(unknown, known, onLoss)",
     replace: "known"
   },
   {
     name: "forget the messages behind a blocked one",
     breaks: [rules.lost, rules.order, rules.drained, rules.workflow, hangs],
-    file: "libs/runtime/src/delivery/inbox/Mailboxes.ts",
+    file: "libs/shards/src/delivery/inbox/Mailboxes.ts",
     find: "later[0]?.created ?? mailbox.behindFrom",
     replace: "mailbox.behindFrom"
   },
@@ -123,126 +123,126 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "do not look for the timers of an earlier owner",
     breaks: [rules.lost, rules.workflow, rules.drained, hangs],
-    file: "libs/runtime/src/delivery/inbox/DelayedMessages.ts",
+    file: "libs/shards/src/delivery/inbox/DelayedMessages.ts",
     find: "private earliest = 0",
     replace: "private earliest = Infinity"
   },
   {
     name: "forget the messages that had no room",
     breaks: [rules.lost, rules.order, rules.workflow, rules.drained, hangs],
-    file: "libs/runtime/src/delivery/inbox/InboxWatch.ts",
+    file: "libs/shards/src/delivery/inbox/InboxWatch.ts",
     find: "if (scan.cursor === undefined) scan.cursor = scan.bounds.key\n      else scan",
     replace: "if (scan.cursor !== undefined) scan"
   },
   {
     name: "deliver the messages of one commit in reverse",
     breaks: [rules.order],
-    file: "libs/runtime/src/delivery/inbox/Mailboxes.ts",
+    file: "libs/shards/src/delivery/inbox/Mailboxes.ts",
     find: "one.key < other.key ? -1 : 1",
     replace: "one.key < other.key ? 1 : -1"
   },
   {
     name: "refuse the steps of a compensation",
     breaks: [rules.workflow, rules.drained, rules.undone, hangs],
-    file: "libs/runtime/src/workflows/core/State.ts",
+    file: "libs/workflows/src/core/State.ts",
     find: " && step.entry.isUndo !== true",
     replace: ""
   },
   {
     name: "undo a workflow while its steps still work",
     breaks: [rules.undone, rules.money],
-    file: "libs/runtime/src/workflows/core/Core.ts",
+    file: "libs/workflows/src/core/Flow.ts",
     find: "journal.events.has(Format.control.interruptNow)",
     replace: "journal.isInterrupted"
   },
   {
     name: "do not wake the parent of a workflow",
     breaks: [rules.workflow, hangs],
-    file: "libs/runtime/src/workflows/owner/PassOutcomes.ts",
+    file: "libs/workflows/src/owner/PassOutcomes.ts",
     find: "else for (const parent of parents) wakeParent(run, changes, parent)",
     replace: ""
   },
   {
     name: "give each attempt of a step a new key",
     breaks: [rules.money],
-    file: "libs/runtime/src/workflows/core/Attempts.ts",
+    file: "libs/workflows/src/core/Attempts.ts",
     find: "step, key: state.keyOf(step), attempt",
     replace: "step, key: state.keyOf(step) + (attempts?.count ?? 0), attempt"
   },
   {
     name: "keep the keys of steps when a workflow continues",
     breaks: [rules.money, rules.lost],
-    file: "libs/runtime/src/workflows/core/State.ts",
+    file: "libs/workflows/src/core/State.ts",
     find: "/${this.journal.head?.generation ?? 0}/",
     replace: "/"
   },
   {
     name: "give up a step that may have taken effect",
     breaks: [rules.money, rules.undone],
-    file: "libs/runtime/src/workflows/core/Attempts.ts",
+    file: "libs/workflows/src/core/Attempts.ts",
     find: "? Limits.lateAttemptsMax",
     replace: "? 0"
   },
   {
     name: "forget the steps that a crashed runner had begun",
     breaks: [rules.money, rules.undone],
-    file: "libs/runtime/src/workflows/owner/OwnedRun.ts",
-    find: "this.isInDoubt === true\n",
-    replace: "false\n"
+    file: "libs/workflows/src/owner/OwnedRun.ts",
+    find: "followsCrash: this.isInDoubt === true",
+    replace: "followsCrash: false"
   },
   {
     name: "take a renamed step for an added one",
     breaks: [rules.money, rules.workflow],
-    file: "libs/runtime/src/workflows/deploy/Deploy.ts",
-    find: "trial?.finding?.added.has(key)",
-    replace: "trial?.finding !== undefined"
+    file: "libs/workflows/src/core/Cursor.ts",
+    find: "if (journal.entries.size === 0) return",
+    replace: "if (journal.entries.size >= 0) return"
   },
   {
     name: "fail a workflow whose code does not fit its journal",
     breaks: [rules.survives, rules.money, rules.undone],
-    file: "libs/runtime/src/workflows/owner/OwnedRun.ts",
+    file: "libs/workflows/src/owner/OwnedRun.ts",
     find: "Effect.as(PassOutcomes.block(loaded, end.reason, end.stack), \"blocked\" as const)",
     replace: "this.leave(loaded, PassOutcomes.finish(loaded, nothing, Exit.die(end.reason)))"
   },
   {
     name: "call an actor at each replay of a workflow",
     breaks: [rules.twice],
-    file: "libs/runtime/src/workflows/steps/ActorSteps.ts",
+    file: "libs/workflows/src/steps/ActorSteps.ts",
     find: ": inBody(body, fiber)",
     replace: ": outside()"
   },
   {
     name: "do not wake the step that gets a place in a limit",
     breaks: [rules.workflow],
-    file: "libs/runtime/src/workflows/journal/Limiter.ts",
+    file: "libs/workflows/src/journal/Limiter.ts",
     find: "if (!edits.has(id)) RunRequests.wake(layout, changes, nextId(), address, topicOf(id))",
     replace: ""
   },
   {
     name: "keep the timer of a finished workflow",
     breaks: [rules.drained],
-    file: "libs/runtime/src/workflows/owner/RunWrites.ts",
+    file: "libs/workflows/src/owner/RunWrites.ts",
     find: "writes.set(layout.prefix + head.alarm, undefined)",
     replace: "void 0"
   },
   {
     name: "list a workflow under its former status too",
     breaks: [rules.listed],
-    file: "libs/runtime/src/workflows/owner/RunWrites.ts",
+    file: "libs/workflows/src/owner/RunWrites.ts",
     find: "[journal.head?.status ?? \"running\"]",
     replace: "[\"running\" as const]"
   },
   {
     name: "open a shard before its lines are recovered",
     breaks: [rules.kept],
-    file: "libs/runtime/src/workflows/owner/ResidentRuns.ts",
+    file: "libs/workflows/src/owner/ResidentRuns.ts",
     find: "isRecovered: false",
     replace: "isRecovered: true"
   },
   {
     name: "free a slot whose lines are needed",
     breaks: [rules.kept, rules.shown, hangs],
-    file: "libs/runtime/src/storage/JournalSlots.ts",
+    file: "libs/shards/src/storage/JournalSlots.ts",
     find: "{ json, revision, slot })\n        slot.users++",
     replace: "{ json, revision, slot: { ...slot, users: Infinity } })"
   },
@@ -277,14 +277,14 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "give keys to steps without writing the start again",
     breaks: [rules.handover],
-    file: "libs/runtime/src/workflows/owner/RunWrites.ts",
+    file: "libs/workflows/src/owner/RunWrites.ts",
     find: "    changes.writes.set(layout.keyed(this.address, \"run\", \"\"), start)\n",
     replace: ""
   },
   {
     name: "hand a shard over with its lines",
     breaks: [rules.handover],
-    file: "libs/runtime/src/workflows/owner/ResidentRuns.ts",
+    file: "libs/workflows/src/owner/ResidentRuns.ts",
     find: "yield* Effect.timeoutOption(this.shared.youngRuns.leave(shard.lock), Limits.handoverMillis)",
     replace: ""
   },

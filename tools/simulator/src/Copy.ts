@@ -27,7 +27,9 @@ export const copyTo = Effect.fnUntraced(function*(copy: string) {
       if (!(yield* files.exists(path.join(from, "src")))) continue
       yield* files.makeDirectory(to, { recursive: true })
       yield* files.copy(path.join(from, "src"), path.join(to, "src"))
-      yield* files.copyFile(path.join(from, "package.json"), path.join(to, "package.json"))
+      // The compiler takes packages with the same name and version for one.
+      const manifest = yield* files.readFileString(path.join(from, "package.json"))
+      yield* files.writeFileString(path.join(to, "package.json"), manifest.replace(/"version": .*/, ""))
     }
   }
   const modules = path.join(copy, "node_modules", "@dkv")

@@ -48,7 +48,9 @@ export const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
     "telemetry"
   ],
   "libs/world": ["storage", "transport", "kv", "protocol", "server", "member"],
-  "libs/runtime": ["base", "cli", "client", "protocol", "tls", "telemetry"],
+  "libs/shards": ["base", "cli", "client", "protocol", "tls", "telemetry"],
+  "libs/workflows": ["client", "protocol", "shards"],
+  "libs/runtime": ["base", "cli", "client", "protocol", "tls", "telemetry", "shards", "workflows"],
   "libs/hosting": ["base", "tls", "runtime", "client", "protocol", "http2", "server", "member", "world"],
   "libs/testing": [],
   "libs/contracts": ["raft", "storage"],

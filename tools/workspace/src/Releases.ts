@@ -55,7 +55,7 @@ export const factsOf = (root: string): Facts => {
       version: JSON.parse(read("package.json")).version,
       level: constant("libs/raft/src/core/ClusterLevel.ts", "known"),
       keyValueLayout: constant("libs/kv/src/format/Layout.ts", "layoutVersion"),
-      actorLayout: constant("libs/runtime/src/storage/SharedSettings.ts", "knownLayout")
+      actorLayout: constant("libs/shards/src/storage/SharedSettings.ts", "knownLayout")
     },
     tags: earlierTags(root),
     fixtures: globSync(`{${applications},${clusters}}/**/*.{br,jsonl}`, { cwd: root }),

@@ -30,7 +30,7 @@ const setUp = Effect.gen(function*() {
   const { run } = yield* application.runner(Layer.merge(
     Order.toLayer(Effect.fnUntraced(function*({ plan }) {
       if (plan === "fail") return yield* Effect.fail("no stock")
-      if (plan === "run") return yield* Effect.as(control.gate.await, "late")
+      if (plan === "run") return yield* Effect.as(Workflows.step("work", control.gate.await), "late")
       if (plan === "retry") yield* Workflows.step("charge", Effect.fail("no bank"), { retry: { delay: "1 hour" } })
       if (plan === "failing") {
         const chargeTheCard = ({ attempt }: Workflows.Attempt) =>

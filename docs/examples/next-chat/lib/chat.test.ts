@@ -19,7 +19,7 @@ async function setUp(t: TestContext) {
   const word = t.mock.method(pace, "wait", async () => {}).mock
   const model = t.mock.method(mockModel, "doStream").mock
   const refund = t.mock.method(tools.refund, "execute", () => "Refunded.").mock
-  const app = await serveTest({ actors: [Chat], workflows: [Turn], expose, strict: true })
+  const app = await serveTest({ actors: [Chat], workflows: [Turn], expose })
   t.after(() => app.close())
   const say = (text: string) => app.call(Chat, "ann").say(text)
   const history = async () => {

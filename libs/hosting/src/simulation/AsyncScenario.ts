@@ -42,11 +42,12 @@ export const simulate = (
 ): Promise<Array<Report>> => {
   let current: Stage | undefined
   const seeds = Seeds.run((stage) => scenarioOf(scenario(worldOf(current = stage))), options)
-  const restore = FakeDate.install()
+  const now = (): number | undefined => current && startMillis + current.world.skippingNow
+  const timed = Effect.scoped(Effect.andThen(FakeDate.install, seeds))
   return FakeDate.within(
-    () => current && startMillis + current.world.skippingNow,
-    () => Effect.runPromise(seeds, { scheduler: RealTime.scheduler })
-  ).finally(restore)
+    now,
+    () => Effect.runPromise(Effect.provideContext(timed, FakeDate.servicesWith(now)), { scheduler: RealTime.scheduler })
+  )
 }
 
 const worldOf = ({ world }: Stage): World => {

@@ -1,5 +1,5 @@
 /** The time, the network and the history of one seed. */
-import { Limits } from "@dkv/runtime/internal"
+import { Limits, Slices } from "@dkv/runtime/internal"
 import { SimSockets } from "@dkv/world/SimSockets"
 import { type Machine, World } from "@dkv/world/World"
 import { Effect } from "effect"
@@ -84,6 +84,8 @@ export class Stage {
         if (this.world.now > end) return false
         this.world.single()
         if (hasPromises) yield* RealTime.turn
+        // The turns of bodies need the real event loop.
+        while (!Slices.isIdle()) yield* RealTime.turn
       }
       return true
     }).pipe(Effect.scoped)

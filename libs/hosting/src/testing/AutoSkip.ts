@@ -20,15 +20,16 @@ export class AutoSkip {
     this.timeline = timeline
   }
 
-  /** `await` does not call the `then` of a native promise, so this is another object. */
-  of<A>(result: Promise<A>): Promise<A> {
+  /** `await` does not call the `then` of a native promise, so this is another object. `stopped` rejects one `await`. */
+  of<A>(result: Promise<A>, stopped?: () => Promise<never>): Promise<A> {
     // It may fail during a skip, before the test awaits it.
     result.catch(() => {})
+    const awaited = (): Promise<A> => stopped === undefined ? result : Promise.race([result, stopped()])
     return {
       [Symbol.toStringTag]: "Promise",
-      then: (onValue, onError) => this.add(result).catch(Stacks.rejectAtCaller).then(onValue, onError),
-      catch: (onError) => this.of(result.catch(onError)),
-      finally: (onEnd) => this.of(result.finally(onEnd))
+      then: (onValue, onError) => this.add(awaited()).catch(Stacks.rejectAtCaller).then(onValue, onError),
+      catch: (onError) => this.of(awaited().catch(onError)),
+      finally: (onEnd) => this.of(awaited().finally(onEnd))
     }
   }
 

@@ -1,20 +1,10 @@
 /** Gives a test a run that `dkvctl workflows save` has written. `docs/guides/workflows/debugging.md` is the manual. */
 import * as TextFile from "@dkv/base/TextFile"
 import { ActorsError, Workflows } from "@dkv/runtime"
-import {
-  Actors,
-  type RegisteredWorkflows,
-  Limits,
-  SavedRunReplay,
-  SavedRunImport,
-  RuntimeClock
-} from "@dkv/runtime/internal"
+import { Actors, type RegisteredWorkflows, SavedRunReplay, SavedRunImport, RuntimeClock } from "@dkv/runtime/internal"
 import { SavedRun } from "@dkv/runtime/internal/admin"
-import { World } from "@dkv/world/World"
-import { Clock, Context, Effect, Fiber, Result } from "effect"
+import { Clock, Context, Effect, Result } from "effect"
 import { readFile, stat } from "node:fs/promises"
-import * as FakeDate from "./FakeDate.ts"
-import * as RealTime from "./RealTime.ts"
 import type { Timeline } from "./Timeline.ts"
 
 export type File = string | URL
@@ -29,13 +19,6 @@ export interface LoadOptions extends ReplayOptions {
   readonly from?: string | undefined
 }
 
-/** The steps of the clock of a replay: at the pace of real time, and once its patience has ended. */
-const tickMillis = 5
-const strideMillis = 1000
-
-/** The engine has decided about any body that is not stuck by then. */
-const hangMillis = 2 * Limits.briefMillis + Limits.slowMillis
-
 /** The saved runs of one test. */
 export class SavedRuns {
   readonly definitions: Map<string, RegisteredWorkflows.Definition> = new Map()
@@ -45,24 +28,14 @@ export class SavedRuns {
     this.timeline = timeline
   }
 
-  /** The replay has a clock of its own, which ticks with the event loop. So a breakpoint takes no time, and the test skips none. */
+  /** The replay has a clock of its own, which stands at the time of the file. */
   replay(file: File, { round }: ReplayOptions): Effect.Effect<SavedRunReplay.Replayed, ActorsError> {
     return Effect.flatMap(this.open(file, round), ({ definition, saved }) => {
-      const world = new World(1, { shuffle: false })
-      const clock = standingAt(saved.stoppedMillis, Context.get(world.machine().context, Clock.Clock))
       const context = definition.context.pipe(
-        Context.add(Clock.Clock, clock),
+        Context.add(Clock.Clock, standingAt(saved.stoppedMillis)),
         Context.add(RuntimeClock.Skipping, undefined)
       )
-      const replay = SavedRunReplay.replay(
-        { ...definition, context },
-        saved,
-        watchdogOf(world, this.timeline.patienceMillis)
-      )
-      const start = Effect.sync(() =>
-        FakeDate.within(() => saved.stoppedMillis, () => Effect.runForkWith(context)(replay))
-      )
-      return Effect.acquireUseRelease(start, Fiber.join, Fiber.interrupt)
+      return Effect.setContext(SavedRunReplay.replay({ ...definition, context }, saved), context)
     })
   }
 
@@ -110,28 +83,16 @@ const read = Effect.fnUntraced(
 
 const refuse = (file: File, why: string): ActorsError => new ActorsError({ message: `${String(file)} ${why}` })
 
-/** Only its monotonic time goes on. So no sleep of the run becomes due during its replay. */
-const standingAt = (millis: number, clock: Clock.Clock): Clock.Clock => {
+/** No sleep of the run becomes due during its replay. */
+const standingAt = (millis: number): Clock.Clock => {
   const nanos = BigInt(Math.floor(millis)) * 1_000_000n
   return {
-    ...clock,
     currentTimeMillisUnsafe: () => millis,
     currentTimeMillis: Effect.succeed(millis),
     currentTimeNanosUnsafe: () => nanos,
-    currentTimeNanos: Effect.succeed(nanos)
-  }
-}
-
-/** It also moves the clock of the replay. A body may await a real promise, so the clock hurries only after the patience. */
-const watchdogOf = (world: World, patienceMillis: number): SavedRunReplay.Watchdog => {
-  let progressAt = 0
-  return {
-    onProgress: () => void (progressAt = world.now),
-    expired: Effect.gen(function*() {
-      while (world.now < progressAt + patienceMillis + hangMillis) {
-        yield* RealTime.sleep(tickMillis)
-        world.pass(world.now < progressAt + patienceMillis ? tickMillis : strideMillis)
-      }
-    })
+    currentTimeNanos: Effect.succeed(nanos),
+    monotonicTimeNanosUnsafe: () => nanos,
+    monotonicTimeNanos: Effect.succeed(nanos),
+    sleep: () => Effect.never
   }
 }

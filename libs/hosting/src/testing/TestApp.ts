@@ -16,14 +16,14 @@ import { AutoSkip } from "./AutoSkip.ts"
 import * as FakeDate from "./FakeDate.ts"
 import * as RealTime from "./RealTime.ts"
 import * as TestRunner from "./TestRunner.ts"
-import * as RandomnessDetector from "./RandomnessDetector.ts"
 import type { File, LoadOptions, ReplayOptions } from "./SavedRuns.ts"
 import { Strict } from "./Strict.ts"
+import { type IsStopped, Stops } from "./Stops.ts"
 
 export interface TestOptions extends App.Program, TestRunner.Options {
   /**
    * A warning of a mistake in the program rejects `execute`, `call`, `skip` or `close`. And each run is replayed at each wait, and at its end.
-   * Default false.
+   * Default true.
    */
   readonly strict?: boolean | undefined
 }
@@ -60,17 +60,20 @@ const open = async (options: TestOptions): Promise<TestApplication> => {
     ...Object.keys(Serve.fields)
   ])
   if (message !== undefined) throw new ActorsError({ message })
-  const strict = OptionChecks.isOn("strict", options.strict) ? new Strict() : undefined
+  const strict = OptionChecks.isOn("strict", options.strict ?? true) ? new Strict() : undefined
   const guard = <A>(result: Promise<A>): Promise<A> => strict?.guard(result) ?? result
+  const stops = new Stops()
   const scope = Scope.makeUnsafe()
   let now: (() => number) | undefined
   const run = <A, E>(effect: Effect.Effect<A, E>): Promise<A> =>
     FakeDate.within(() => now?.(), () => Effect.runPromise(effect, { scheduler: RealTime.scheduler }))
   const start = Effect.gen(function*() {
-    for (const { install } of [FakeDate, RandomnessDetector]) {
-      yield* Effect.acquireRelease(Effect.sync(install), (restore) => Effect.sync(restore))
-    }
-    const strictness = strict?.context ?? Context.empty()
+    yield* Scope.provide(FakeDate.install, scope)
+    const strictness = Context.mergeAll(
+      strict?.context ?? Context.empty(),
+      stops.context,
+      FakeDate.servicesWith(() => now?.())
+    )
     // `Sharding` would stop together with the first release.
     const sharding = { ...options.sharding, preemptiveShutdown: false }
     const runner = TestRunner.make({ ...options, ...strict && { workflowCacheBytes: 0 }, sharding })
@@ -94,10 +97,15 @@ const open = async (options: TestOptions): Promise<TestApplication> => {
       await whileOpen(timeline.settle())
       await Reflect.apply(app.emit, app, given)
     }
+    const isStopped: IsStopped = async (workflow, key) => {
+      await whileOpen(timeline.settle())
+      return ["paused", "blocked"].includes((await app.workflows.show(workflow, key)).status)
+    }
+    const watch: Watch = (given, result) => stops.watch(given, result, isStopped)
     return {
-      ...skipping(app, awaiting),
+      ...skipping(app, awaiting, watch),
       ...strict && { emit },
-      as: (user) => skipping(app.as(user), awaiting),
+      as: (user) => skipping(app.as(user), awaiting, watch),
       now,
       skip: (time: Duration.Input | string) => whileOpen(ActorsTest.skip(time as Duration.Input)),
       deploy: (program) => whileOpen(Effect.andThen(ActorsTest.skip(0), deploy(program))),
@@ -115,7 +123,7 @@ const whyStuck = async ({ workflows }: App.App): Promise<string> => {
   const [paused] = (await workflows.list({ status: "paused", limit: 1 })).items
   if (paused !== undefined) return `the workflow ${paused.name} "${paused.key}" is paused: ${paused.error}`
   return (await workflows.count({ status: "running" })).some(({ count }) => count > 0)
-    ? "a run is still running. If its body awaits a promise that does not come from run, such as that of a mutex, move that into a step"
+    ? "a run is still running. If one of its steps needs longer, raise the option patience"
     : "the run waits for an event, or is paused or blocked. app.workflows.show has the reason. " +
       "If the test sends the event later, raise the option patience"
 }
@@ -130,7 +138,9 @@ const deployer = (scope: Scope.Scope) => {
   })
 }
 
-const skipping = <A extends Pick<App.App, "call" | "execute">>(app: A, awaiting: AutoSkip): A => {
+type Watch = (given: Parameters<App.App["execute"]>, result: Promise<unknown>) => () => Promise<never>
+
+const skipping = <A extends Pick<App.App, "call" | "execute">>(app: A, awaiting: AutoSkip, watch: Watch): A => {
   const awaited = <F extends object>(method: F): F =>
     new Proxy(method, { apply: (_, self, given) => awaiting.of(Reflect.apply(method as () => never, self, given)) })
   const get = (calls: object, name: string | symbol): unknown => {
@@ -139,7 +149,10 @@ const skipping = <A extends Pick<App.App, "call" | "execute">>(app: A, awaiting:
   }
   return {
     ...app,
-    execute: awaited(app.execute),
+    execute: (...given: Parameters<App.App["execute"]>) => {
+      const result = app.execute(...given)
+      return awaiting.of(result, watch(given, result))
+    },
     call: new Proxy(app.call, { apply: (call, _, given) => new Proxy(Reflect.apply(call, app, given), { get }) })
   }
 }

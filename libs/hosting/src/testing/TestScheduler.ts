@@ -7,6 +7,7 @@
 import { Effect, Fiber, Scheduler, type Scope } from "effect"
 import { AsyncResource, createHook } from "node:async_hooks"
 import * as RealTime from "./RealTime.ts"
+import { Slices } from "@dkv/runtime/internal"
 
 type AnyFiber = Fiber.Fiber<unknown, unknown>
 
@@ -42,7 +43,7 @@ export class TestScheduler implements Scheduler.Scheduler {
   /** Waits until no fiber can run. */
   readonly rest: Effect.Effect<void> = Effect.flatMap(
     RealTime.turn,
-    () => this.planned.size === 0 ? Effect.void : this.rest
+    () => this.planned.size === 0 && Slices.isIdle() ? Effect.void : this.rest
   )
 
   /** Effect calls it before each operation. */

@@ -62,7 +62,7 @@ it("a race and a catch have the same outcome in each replay, and finally runs on
       winners.push(await Promise.race([run.sleep("long", "2 days"), run.wait(Go)]))
       return await Promise.all([refuse(), run.sleep("more", "3 days").then(refuse)])
     } finally {
-      void run.step("not awaited", () => ends.push("end"))
+      await run.step("end", () => ends.push("end"))
     }
   })
   const app = await open({ workflows: [Flow] })
@@ -112,26 +112,6 @@ it("a child that pays beside a failure is refunded, also if that depends on its 
   await expect(app.execute(Flow, { id: "a" })).rejects.toThrow("no")
   await app.skip(0)
   expect((await app.state(Box, "a")).items).toEqual(["refund"])
-})
-
-it("an old run takes an added step whose result the body uses", async () => {
-  const release = (isNew: boolean) =>
-    flowOf(async (run) => {
-      const check = isNew ? await run.step("check", () => ({ risk: { level: "LOW" }, isOk: true })) : undefined
-      if (isNew && (!check!.isOk || check!.risk.level.toLowerCase() === "high")) throw new Failure("fraud")
-      await run.call(Box, "a").put("paid")
-      return await run.wait(Go) && check?.risk
-    })
-  const [Old, New] = [release(false), release(true)]
-  const app = await open({ actors: [Box], workflows: [Old] })
-  await app.start(Old, { id: "a" })
-  await app.skip("1 day")
-  await app.deploy({ actors: [Box], workflows: [New] })
-  await app.emit(New, "a", Go)
-  expect([await app.execute(New, { id: "a" }), await app.state(Box, "a")]).toEqual([
-    { level: "LOW" },
-    { items: ["paid"] }
-  ])
 })
 
 it("the timeout of a step aborts its signal, and its later calls change nothing", async () => {

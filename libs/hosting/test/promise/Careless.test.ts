@@ -50,63 +50,6 @@ it("a send that a body does not await before it throws takes effect", async () =
   expect((await app.state(Box, "a")).items).toEqual(["sorry"])
 })
 
-it("a body that awaits a foreign promise goes on, although it has begun a wait", async () => {
-  const foreign = Promise.withResolvers<void>()
-  const Flow = flowOf(async (run) => {
-    const answer = run.wait(Go)
-    await foreign.promise
-    await run.emit(Flow, "a", Go)
-    return await answer
-  })
-  const app = await open({ workflows: [Flow] })
-  await app.start(Flow, { id: "a" })
-  await app.skip("1 second")
-  foreign.resolve()
-  expect(await app.execute(Flow, { id: "a" })).toBe(true)
-})
-
-it.each<[string, string, (run: Run) => Promise<unknown>]>([
-  ["a race", "running", (run) => Promise.race([run.wait(Go), run.step("a", () => 1)])],
-  [
-    "a failed Promise.all",
-    "running",
-    (run) => Promise.all([run.wait(Go), run.step("a", () => Promise.reject(new Failure("no")))]).catch(String)
-  ],
-  ["a race that dkv cannot see", "suspended", (run) => Promise.race([run.wait(Go).then(String), Promise.resolve()])]
-])(
-  "a body that awaits a foreign promise goes on without a cache, although %s has left a wait",
-  async (_, status, race) => {
-    let foreign = Promise.withResolvers<void>()
-    const Flow = flowOf(async (run) => {
-      await race(run)
-      await (foreign = Promise.withResolvers<void>()).promise
-    })
-    const app = await open({ workflows: [Flow], workflowCacheBytes: 0 })
-    const statusLater = () => app.skip("5 seconds").then(async () => (await app.workflows.show(Flow, "a")).status)
-    await app.start(Flow, { id: "a" })
-    expect(await statusLater()).toBe(status)
-    foreign.resolve()
-    // A replay awaits a new promise.
-    await statusLater()
-    foreign.resolve()
-    expect(await statusLater()).toBe("completed")
-  }
-)
-
-it.each<[string, (wait: Promise<unknown>) => Promise<unknown>, number]>([
-  ["only one replay", async (wait) => await wait, 2],
-  ["further replays only at the wake-ups of its race", (wait) => wait, 3]
-])("a foreign promise that outlasts each stay of its run causes %s", async (_, wrap, passes) => {
-  const foreign: Array<() => void> = []
-  const Flow = flowOf((run) =>
-    Promise.race([wrap(run.wait(Go)), new Promise<void>((resolve) => foreign.push(resolve))])
-  )
-  const app = await open({ workflows: [Flow], workflowCacheBytes: 0 })
-  await app.start(Flow, { id: "a" })
-  for (let round = 0; round < 4; round++) await app.skip("90 seconds").then(() => foreign.at(-1)!())
-  expect(foreign).toHaveLength(passes)
-})
-
 it("a run leaves the memory while Promise.any waits for the last of its members", async () => {
   const Flow = flowOf((run) => Promise.any([run.wait(Go), run.step("a", () => Promise.reject(new Failure("no")))]))
   const app = await open({ workflows: [Flow] })

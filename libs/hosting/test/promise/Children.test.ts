@@ -236,7 +236,7 @@ it("an interrupted child is an Error with its key for an async parent, and a tex
   const Flow = flowOf((run) => run.execute(Child, { id: "c" }))
   const Plain = Workflow.make("Plain", { payload: { id: Schema.String }, idempotencyKey: key })
   const layer = Plain.toLayer(() => Effect.orDie(Child.effect.execute({ id: "c" })))
-  const app = await open({ workflows: [Flow, Child], layer })
+  const app = await open({ workflows: [Flow, Child], layer, strict: false })
   const errors = Promise.all([Flow, Plain].map((parent) => app.execute(parent, { id: "p" }).catch((error) => error)))
   await app.skip("1 minute")
   await app.workflows.repair(Child, "c", interrupt)

@@ -1,13 +1,10 @@
-/** A body that breaks its contract gets a warning with its line, and a strict test fails with it. */
+/** A mistake that does no harm gets a warning with its line, and a strict test fails with it. */
 import { ProcessWarnings } from "@dkv/runtime/internal"
-import { randomUUID } from "node:crypto"
-import { once } from "node:events"
+
 import { readFileSync } from "node:fs"
 import { stat } from "node:fs/promises"
-import { createServer } from "node:http"
-import type { AddressInfo } from "node:net"
 import { gzipSync } from "node:zlib"
-import { beforeEach, expect, it, onTestFinished, vi } from "vitest"
+import { beforeEach, expect, it, vi } from "vitest"
 import { actor, event, Failure, workflow, type WorkflowRun } from "../../src/promise.ts"
 import { serveTest } from "../../src/testing.ts"
 import { Box, flowOf, Go, open } from "./Programs.ts"
@@ -31,29 +28,16 @@ const named = (): Array<string> =>
 
 type Code = (run: WorkflowRun) => Promise<unknown>
 
+/** Only the first operations of a workflow have their lines, so no other file has this name. */
+const carelessOf = (run: Code) => workflow("Careless", { key: ({ id }: { id: string }) => id, run })
+
 const runTwice = async (code: Code, strict = false): Promise<void> => {
-  const Flow = flowOf(code)
+  const Flow = carelessOf(code)
   const app = await open({ actors: [Box], workflows: [Flow], strict })
   for (const id of ["a", "b"]) await app.execute(Flow, { id })
 }
 
-const shared = Promise.withResolvers<void>()
-
 it.each<[string, string, Code]>([
-  ["outside-work", "await stat", async (run) => {
-    await stat(".")
-    await run.sleep("night", "1 hour")
-  }],
-  ["outside-work", "setTimeout", async () => {
-    await new Promise((done) => setTimeout(done, 1))
-  }],
-  ["foreign-promise", `"after"`, async (run) => {
-    const gate = Promise.withResolvers<void>()
-    const opening = run.step("open", async () => (await stat("."), gate.resolve(), stat(".").then(() => {})))
-    await gate.promise
-    await run.step("after", () => {})
-    await opening
-  }],
   ["missing-await", "run.sleep", async (run) => {
     void run.sleep("cooling-off", "3 days")
   }],
@@ -66,24 +50,6 @@ it.each<[string, string, Code]>([
   ["missing-await", `"mail"`, async (run) => {
     void run.step("mail", () => {})
     await run.step("ship", () => {})
-  }],
-  ["clock", "Date.now", async () => {
-    return Date.now()
-  }],
-  ["clock", "new Date", async () => {
-    return new Date()
-  }],
-  ["clock", "performance.now", async () => {
-    return performance.now()
-  }],
-  ["chance", "Math.random", async () => {
-    return Math.random()
-  }],
-  ["chance", "crypto.randomUUID", async () => {
-    return crypto.randomUUID()
-  }],
-  ["chance", "return randomUUID", async () => {
-    return randomUUID()
   }],
   ["invalid-label", "run.label", async (run) => {
     run.label({ stage: "x".repeat(5000) })
@@ -101,29 +67,17 @@ it.each<[string, string, Code]>([
 
 it.each<[RegExp, Code]>([
   [
-    /Contract.test.ts:\d+: .* has ended while its step "mail"/,
+    /Contract.test.ts:\d+: .* ends while the step "mail"/,
     async (run) => ["ann"].forEach(async () => await run.step("mail", () => {}))
   ],
   [/is blocked: .* needs a name and a time/, (run) => Reflect.apply(run.sleep, run, ["1 day"])],
   [/is paused: .* cannot be stored/, (run) => run.step("fetch", () => new Response())],
   [/repeats: true/, async (run) => {
-    await run.emit(flowOf(async () => {}), run.key, Go)
+    await run.emit(carelessOf(async () => {}), run.key, Go)
     while (await run.wait(Go));
   }]
 ])("a strict test fails with %s", async (reason, code) => {
   await expect(runTwice(code, true)).rejects.toThrow(reason)
-})
-
-it("a request is named by its line, or by the next one", async () => {
-  const server = createServer((_, response) => response.end()).listen(0, "127.0.0.1")
-  onTestFinished(() => void server.close().closeAllConnections())
-  await once(server, "listening")
-  await runTwice(async (run) => {
-    await fetch(`http://127.0.0.1:${(server.address() as AddressInfo).port}`)
-    await run.step("after the request", () => {})
-  })
-  expect(named()).not.toEqual([])
-  for (const one of named()) expect(one).toMatch(/await fetch|after the request/)
 })
 
 it("a body within the contract gets no warning, also in a strict test", async () => {
@@ -164,24 +118,6 @@ it("a strict test replays a run at a wait whose event follows at once", async ()
   expect(results).toEqual(["ann", "lost"])
 })
 
-it("a strict test fails although its run never ends, and at its close if nothing has waited", async () => {
-  const Flow = flowOf(() => (Date.now(), shared.promise))
-  const first = await open({ workflows: [Flow], strict: true })
-  await expect(first.execute(Flow, { id: "a" })).rejects.toThrow("#clock")
-  const begun = Promise.withResolvers<void>()
-  const Other = flowOf(async () => (Date.now(), begun.resolve()))
-  const second = await serveTest({ workflows: [Other], strict: true })
-  await second.start(Other, { id: "a" })
-  await begun.promise
-  await expect(second.close()).rejects.toThrow("#clock")
-})
-
-it("the wrappers of chance end with the test", async () => {
-  const before = [Math.random, randomUUID]
-  await (await serveTest({})).close()
-  expect([Math.random, randomUUID]).toEqual(before)
-})
-
 it.each([[["ab", "ba"], 1], [["ab", "ab", "bc"], 0]])(
   "the limits of the transfers %s get %i warnings",
   async (all, count) => {
@@ -190,7 +126,7 @@ it.each([[["ab", "ba"], 1], [["ab", "ab", "bc"], 0]])(
       limit: ({ keys }) => Array.from(keys, (key) => ({ key, concurrent: 1 })),
       run: (run) => run.sleep("clearing", "1 minute")
     })
-    const app = await open({ workflows: [Transfer] })
+    const app = await open({ workflows: [Transfer], strict: false })
     for (const [at, keys] of all.entries()) await app.start(Transfer, { id: String(at), keys })
     await app.skip("1 hour")
     expect(warnings.filter((text) => text.endsWith("#crossed-limits"))).toHaveLength(count)
@@ -206,7 +142,7 @@ it("a field that a stored state lacks is named when it becomes NaN", async () =>
     initial: { score: { visits: 0, points: 0 } },
     calls: { visit: (self) => ++self.state.score.visits, earn: (self) => self.state.score.points += 10 }
   })
-  const app = await open({ actors: [First] })
+  const app = await open({ actors: [First], strict: false })
   await app.call(First, "ann").visit()
   await app.deploy({ actors: [Second] })
   await app.call(Second, "ann").visit()
@@ -228,7 +164,7 @@ it.each([[false, 1], [true, 0]])("a clear with cancel = %s names %i timers", asy
       }
     }
   })
-  const app = await open({ actors: [Account] })
+  const app = await open({ actors: [Account], strict: false })
   await app.call(Account, "ann").open()
   await app.call(Account, "anna").open()
   await app.call(Account, "ann").close()
@@ -247,7 +183,7 @@ it("a subclass of Failure keeps its name, and one without a name gets a warning"
       )
     )
   )
-  const app = await open({ workflows: [Flow] })
+  const app = await open({ workflows: [Flow], strict: false })
   expect(await app.execute(Flow, { id: "a" })).toEqual(["Declined", "Failure", "Failure"])
   expect(warnings).toEqual([expect.stringContaining("throws a Nameless")])
 })
@@ -260,4 +196,12 @@ it("a strict test replays the steps after the last wait, so it shows a branch on
   }
   await runTwice(code)
   await expect(runTwice(code, true)).rejects.toThrow(/does not take the recorded step "ship"/)
+})
+
+it("a strict test fails at its close if nothing has waited", async () => {
+  const Flow = flowOf(async (run) => void run.wait(Go))
+  const app = await serveTest({ workflows: [Flow] })
+  await app.start(Flow, { id: "a" })
+  await vi.waitFor(() => expect(warnings).toHaveLength(1))
+  await expect(app.close()).rejects.toThrow("#missing-await")
 })

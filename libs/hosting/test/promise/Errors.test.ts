@@ -77,7 +77,7 @@ const arrivalsOf = async (make: () => unknown) => {
     seen.push(make() instanceof Failure ? errors[0] : errors[0].cause, ...errors.slice(1))
   })
   const expose = [Thrower, Child]
-  const app = await open({ actors: [Thrower], workflows: [Flow, Child], expose, workflowCacheBytes: 0 })
+  const app = await open({ actors: [Thrower], workflows: [Flow, Child], expose, workflowCacheBytes: 0, strict: false })
   await app.start(Flow, { id: "a" })
   await app.skip("2 hours")
   seen.push(await caught(app.call(Thrower, "a").raise()), await caught(app.execute(Child, { id: "a" })))
@@ -152,7 +152,7 @@ it("a run that returns Promise.allSettled completes, and undoes nothing", async 
       run.call(Shop, "a").die()
     ])
   )
-  const app = await open({ actors: [Shop], workflows: [Flow], expose: [Flow] })
+  const app = await open({ actors: [Shop], workflows: [Flow], expose: [Flow], strict: false })
   const fetch = (url: string, init: RequestInit) => app.fetch(new Request(url, init))
   const api = client<{ Flow: typeof Flow }>("http://localhost/", { fetch })
   for (const result of [await app.execute(Flow, { id: "a" }), await api.result("Flow", "a")]) {

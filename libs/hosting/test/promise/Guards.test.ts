@@ -48,7 +48,7 @@ it.each(cases)("a rollback blocks a run with a guarded $kind before $next", asyn
   await app.skip("1 hour")
   expect(await app.workflows.show(Flow, "a")).toMatchObject({
     status: "blocked",
-    error: expect.stringContaining("since(\"fee\")")
+    error: expect.stringMatching(/debit/)
   })
   // Code that has dropped the guard fits.
   await app.deploy(release("always"))

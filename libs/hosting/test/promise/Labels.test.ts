@@ -112,7 +112,7 @@ it("a label of 512 characters works, and a longer one is left out", async () => 
     await run.step("charge", () => {}, { undo: () => void undone.push("charge") })
     run.label({ note: "x".repeat(Number(run.key)), stage: "paid" })
   })
-  const app = await open({ workflows: [Flow] })
+  const app = await open({ workflows: [Flow], strict: false })
   await app.execute(Flow, { id: "512" })
   await app.start(Flow, { id: "513" })
   await app.skip("1 minute")

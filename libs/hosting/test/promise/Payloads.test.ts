@@ -34,7 +34,7 @@ it("each replay gets the generated values of a payload and an event, and the key
   await app.skip("1 minute")
   await app.deploy({ workflows: [release("new-")] })
   await app.skip("2 hours")
-  expect(passes).toEqual([passes[0], passes[0]])
+  expect(passes).toEqual([passes[0], passes[0], passes[0]])
   expect(passes[0]).toMatchObject({
     key,
     id: key,

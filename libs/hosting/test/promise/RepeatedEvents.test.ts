@@ -31,8 +31,7 @@ describe.each([["in the cache", undefined], ["in replays", 0]])("%s", (_, workfl
     "is in a race that would stop a step": (run) =>
       run.step("quick", () => 1, { until: Promise.race([run.wait(Message), run.sleep("most", "1 day")]) }),
     "loses within Promise.all": (run) =>
-      Promise.race([Promise.all([run.wait(Message), run.wait(Other)]), run.sleep("short", "1 minute")]),
-    "is never awaited": async (run) => void run.wait(Message)
+      Promise.race([Promise.all([run.wait(Message), run.wait(Other)]), run.sleep("short", "1 minute")])
   }
   it.each(Object.keys(losers))("a wait that %s takes no event", async (name) => {
     const { app, emit, result } = await start(async (run) => {

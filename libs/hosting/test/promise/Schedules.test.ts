@@ -1,7 +1,7 @@
 /** Effect's schedules in a body, whose timers depend on the time and on chance. */
 import { Clock, Cron, Effect, Random, Schedule, Schema } from "effect"
 import { Workflow } from "effect/workflow"
-import { expect, it, onTestFinished, vi } from "vitest"
+import { expect, it } from "vitest"
 import { Workflows } from "../../src/index.ts"
 import { open } from "./Programs.ts"
 
@@ -79,18 +79,9 @@ it.for(["45 seconds", "13 minutes"] as const)(
       winners.push(winner)
     }))
     await app.execute(Flow, { id: "a" })
-    expect(winners).toEqual(["answer"])
+    expect(winners).toEqual(["answer", "answer"])
   }
 )
-
-it("a timer whose length differs in a replay causes a warning", async () => {
-  const spy = vi.spyOn(console, "log").mockImplementation(() => {})
-  onTestFinished(() => spy.mockRestore())
-  let hours = 0
-  const { app } = await started(() => Effect.sleep(++hours * hour))
-  await app.skip("2 hours")
-  expect(spy.mock.calls.join()).toContain("begins in place of a timer with another length")
-})
 
 it("two schedules side by side keep their own pauses", async () => {
   const { app, hours } = await started((note) => {
@@ -118,7 +109,7 @@ it("a sleep until a date, after a line in the log, ends at that date although it
   expect(hours.map(Math.round)).toEqual([10])
 })
 
-it("the clock of a replay goes on after the reads of the first pass", async () => {
+it("a replay has the time of the first pass, however often it reads that", async () => {
   const seen: Array<Array<number>> = []
   const { app } = await started(() =>
     Clock.clockWith((clock) => {
@@ -129,7 +120,7 @@ it("the clock of a replay goes on after the reads of the first pass", async () =
     })
   )
   await app.skip("1 day")
-  expect(seen).toEqual([[0], [0, 10]])
+  expect(seen).toEqual([[0], [0, 0], [0, 0, 0]])
 })
 
 it("a step has the real random numbers, and so its UUIDs are those of the system", async () => {
@@ -138,4 +129,10 @@ it("a step has the real random numbers, and so its UUIDs are those of the system
   const look = Effect.map(Effect.service(Random.Random), (random) => void (isReal = random === real))
   await (await started(() => Workflows.step("look", look))).app.execute(Flow, { id: "a" })
   expect(isReal).toBe(true)
+})
+
+it("a timer whose length differs in a replay blocks its run", async () => {
+  let hours = 0
+  const { app } = await started(() => Effect.sleep(++hours * hour))
+  await expect(app.execute(Flow, { id: "a" })).rejects.toThrow(/is blocked: .*timer of 3600000 ms/)
 })

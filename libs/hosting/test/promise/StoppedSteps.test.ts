@@ -30,7 +30,7 @@ it.each(works)(
     await begun.promise
     await app.emit(Flow, "one", Go)
     await app.execute(Flow, one)
-    expect(seen).toEqual([1, expected, expected])
+    expect(seen).toEqual([1, expected, expected, expected])
   }
 )
 

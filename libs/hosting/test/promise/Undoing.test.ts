@@ -32,19 +32,6 @@ const start = async (code: Code) => {
   return { app, Flow, fails, logged: () => log.mock.calls.join("\n") }
 }
 
-it("a step behind a promise is undone if the step beside it fails first", async () => {
-  const [undone, begun] = [[] as Array<string>, Promise.withResolvers<void>()]
-  const pay = () => (begun.resolve(), turns(400))
-  const { fails } = await start((run) =>
-    Promise.all([
-      turns(50).then(() => run.step("pay", pay, { undo: () => void undone.push("pay") })),
-      run.step("ship", () => begun.promise.then(refuse))
-    ])
-  )
-  await fails()
-  expect(undone).toEqual(["pay"])
-})
-
 it("an interrupt keeps the compensation that a catch has added beside a failure", async () => {
   const { app, fails, Flow } = await start((run) =>
     Promise.all([

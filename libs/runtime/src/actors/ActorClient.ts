@@ -4,23 +4,23 @@ import { Monotonic } from "@dkv/protocol"
 import { Clock, Context, Data, Effect, Option, Schema, Stream, Tracer } from "effect"
 import type { Duration } from "effect"
 import { EntityId } from "effect/cluster"
-import { ActorError } from "../base/errors/ActorError.ts"
-import * as Codecs from "../storage/encoding/Codecs.ts"
-import { type Message, type Timer, titleOf, type Trace } from "../storage/encoding/Message.ts"
-import * as Limits from "../base/Limits.ts"
-import { payloadError } from "../base/errors/PayloadError.ts"
-import { millisOf } from "../base/time/Durations.ts"
-import { isFull, untilAnswered } from "../base/Retries.ts"
-import * as NamedTimers from "../delivery/outbox/NamedTimers.ts"
+import { ActorError } from "@dkv/shards/base/errors/ActorError"
+import * as Codecs from "@dkv/shards/storage/encoding/Codecs"
+import { type Message, type Timer, titleOf, type Trace } from "@dkv/shards/storage/encoding/Message"
+import * as Limits from "@dkv/shards/base/Limits"
+import { payloadError } from "@dkv/shards/base/errors/PayloadError"
+import { millisOf } from "@dkv/shards/base/time/Durations"
+import { isFull, untilAnswered } from "@dkv/shards/base/Retries"
+import * as NamedTimers from "@dkv/shards/delivery/outbox/NamedTimers"
 import { Actors, type Parts } from "./ActorsService.ts"
-import * as Changes from "../storage/Changes.ts"
-import type { Address } from "../storage/Layout.ts"
-import { repeaterOf, Within } from "../workflows/body/Task.ts"
-import * as ActorSteps from "../workflows/steps/ActorSteps.ts"
-import * as OriginalPayload from "../workflows/steps/OriginalPayload.ts"
-import { CallingUser } from "../base/CallingUser.ts"
-import * as Spans from "../base/Spans.ts"
-import * as Dates from "../base/time/Dates.ts"
+import * as Changes from "@dkv/shards/storage/Changes"
+import type { Address } from "@dkv/shards/storage/Layout"
+import { repeaterOf, Within } from "@dkv/workflows/body/Task"
+import * as ActorSteps from "@dkv/workflows/steps/ActorSteps"
+import * as OriginalPayload from "@dkv/workflows/steps/OriginalPayload"
+import { CallingUser } from "@dkv/shards/base/CallingUser"
+import * as Spans from "@dkv/shards/base/Spans"
+import * as Dates from "@dkv/shards/base/time/Dates"
 
 export interface CallOptions {
   /** Of all calls and sends to one actor with this key, only the first runs. The others get its result. */
@@ -68,7 +68,7 @@ const outgoingOf = (
   digest: string | undefined
 ): ActorSteps.Outgoing => ({
   name: `${entityType}/${entityId}/${rpc._tag}`,
-  method: `${entityType}/${rpc._tag}`,
+
   digest
 })
 

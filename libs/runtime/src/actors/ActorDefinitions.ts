@@ -1,6 +1,6 @@
 /** What `Actor.make` knows about an actor, and its public type leaves out. */
-import type { CallCodecs } from "../storage/encoding/Codecs.ts"
-import type * as State from "../storage/encoding/State.ts"
+import type { CallCodecs } from "@dkv/shards/storage/encoding/Codecs"
+import type * as State from "@dkv/shards/storage/encoding/State"
 
 export interface Known {
   readonly calls: ReadonlyMap<string, CallCodecs>

@@ -5,12 +5,12 @@ import type { MessageStorage, Runners, Sharding } from "effect/cluster"
 import type { WorkflowEngine } from "effect/workflow"
 import type { Router } from "./calls/Router.ts"
 import type { Behaviour } from "./host/Instance.ts"
-import type { Inbox } from "../delivery/inbox/Inbox.ts"
-import type { Local } from "../delivery/relay/Target.ts"
-import type { Session } from "../placement/Session.ts"
-import type { Sender } from "../delivery/outbox/Sender.ts"
-import type { Commits } from "../storage/Commits.ts"
-import type { Store } from "../storage/Store.ts"
+import type { Inbox } from "@dkv/shards/delivery/inbox/Inbox"
+import type { Local } from "@dkv/shards/delivery/relay/Target"
+import type { Session } from "@dkv/shards/placement/Session"
+import type { Sender } from "@dkv/shards/delivery/outbox/Sender"
+import type { Commits } from "@dkv/shards/storage/Commits"
+import type { Store } from "@dkv/shards/storage/Store"
 
 export interface Parts {
   readonly store: Store

@@ -1,9 +1,9 @@
 /** The identity of the caller. `Actors` exports it. */
 import { Effect } from "effect"
-import * as Limits from "../base/Limits.ts"
-import { CallingUser } from "../base/CallingUser.ts"
-import * as Changes from "../storage/Changes.ts"
-import { Current } from "../workflows/body/Body.ts"
+import * as Limits from "@dkv/shards/base/Limits"
+import { CallingUser } from "@dkv/shards/base/CallingUser"
+import * as Changes from "@dkv/shards/storage/Changes"
+import { Current } from "@dkv/workflows/body/Body"
 
 /** The user who has called this handler, or started this run. The name comes from `authorize`, from `as`, or from the login at a member. */
 export const caller: Effect.Effect<string | undefined> = Effect.withFiber((fiber) =>

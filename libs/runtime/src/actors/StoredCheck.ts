@@ -1,31 +1,30 @@
 /** Checks the stored states, messages and runs for values that a program could not read. */
-import { isTemporary } from "../base/Retries.ts"
+import { isTemporary } from "@dkv/shards/base/Retries"
 import { Client, ClientError } from "@dkv/client"
-import { Context, Effect, Layer, Option, Scheduler, Stream } from "effect"
+import { Context, Effect, Layer, Option, Stream, Logger } from "effect"
 import { Sharding } from "effect/cluster"
 import { WorkflowEngine } from "effect/workflow"
-import type { Blocked } from "../storage/encoding/Blocked.ts"
-import * as Codecs from "../storage/encoding/Codecs.ts"
-import * as Message from "../storage/encoding/Message.ts"
+import type { Blocked } from "@dkv/shards/storage/encoding/Blocked"
+import * as Codecs from "@dkv/shards/storage/encoding/Codecs"
+import * as Message from "@dkv/shards/storage/encoding/Message"
 import type { Behaviour } from "./host/Instance.ts"
-import * as Limits from "../base/Limits.ts"
+import * as Limits from "@dkv/shards/base/Limits"
 import { Actors } from "./ActorsService.ts"
-import { type Entity, textOf } from "../storage/Layout.ts"
-import * as Records from "../storage/Records.ts"
-import type { Store } from "../storage/Store.ts"
-import * as RuntimeClock from "../base/time/RuntimeClock.ts"
-import * as Format from "../workflows/journal/Format.ts"
-import * as Loading from "../workflows/journal/Loading.ts"
-import * as RunIndex from "../workflows/journal/RunIndex.ts"
-import * as SharedJournal from "../workflows/journal/SharedJournal.ts"
-import * as RunIds from "../workflows/body/RunIds.ts"
-import type { Definition } from "../workflows/body/Body.ts"
-import * as Matches from "../workflows/outside/Matches.ts"
-import * as Modules from "../workflows/pass/Modules.ts"
-import * as ShiftedCalls from "../workflows/deploy/ShiftedCalls.ts"
-import * as DeployTrial from "../workflows/deploy/DeployTrial.ts"
+import { type Entity, textOf } from "@dkv/shards/storage/Layout"
+import * as Records from "@dkv/shards/storage/Records"
+import type { Store } from "@dkv/shards/storage/Store"
+import * as RuntimeClock from "@dkv/shards/base/time/RuntimeClock"
+import * as Format from "@dkv/workflows/journal/Format"
+import * as Loading from "@dkv/workflows/journal/Loading"
+import * as RunIndex from "@dkv/workflows/journal/RunIndex"
+import * as SharedJournal from "@dkv/workflows/journal/SharedJournal"
+import * as RunIds from "@dkv/workflows/body/RunIds"
+import type { Definition } from "@dkv/workflows/body/Body"
+import type { Journal } from "@dkv/workflows/journal/Journal"
+import * as DryRun from "@dkv/workflows/pass/DryRun"
+import { IsChecking } from "@dkv/shards/base/StoredChecks"
 
-/** Something in the store that would block an actor or a run, or make a run repeat a call. */
+/** Something in the store that would block an actor, or stop a run. */
 export interface Problem {
   readonly type: string
   readonly id: string
@@ -39,7 +38,7 @@ export interface Problem {
 /**
  * Reads all states, waiting messages and timers with the schemas of a program, and returns the first 1000 problems. Run it before a
  * deploy, on `layerCaller`. It builds the layer of the program, but runs no handler. It replays each unfinished workflow, and runs none of
- * its steps. It logs the added steps that those runs would do. Of entities, it checks only that the program has them.
+ * its steps.  Of entities, it checks only that the program has them.
  */
 export const checkStored = <A, E, R>(
   program: Layer.Layer<A, E, R>
@@ -54,6 +53,7 @@ export const checkStored = <A, E, R>(
       ...actors,
       register: (one) => Effect.sync(() => void behaviours.set(one.name, one))
     }).pipe(
+      Context.add(IsChecking, true),
       Context.add(Sharding.Sharding, {
         ...actors.sharding,
         registerEntity: ({ type }) => note(type),
@@ -108,7 +108,7 @@ export const checkStored = <A, E, R>(
         return check({ type, id, message }, ({ calls }) => Codecs.payloadOf(calls, Message.of(envelope)))
       }
     )
-    const added = new Map<string, number>()
+
     // A backlog may have a million runs without steps. So all share one read, and a young run is checked as it was then.
     const lines = yield* Effect.retry(SharedJournal.read(actors.store), {
       while: isTemporary,
@@ -120,7 +120,7 @@ export const checkStored = <A, E, R>(
     }
     const runs = Stream.mapEffect(
       RunIndex.withStatus(actors.store, ["running", "suspended", "paused", "blocked"], revision),
-      (run) => checkRun(actors.store, definitions, added, lines, run),
+      (run) => checkRun(actors.store, definitions, lines, run),
       {
         concurrency: Limits.readsMax
       }
@@ -131,20 +131,13 @@ export const checkStored = <A, E, R>(
       Stream.take(Limits.problemsMax),
       Stream.runCollect
     )
-    for (const [step, count] of added) {
-      yield* Effect.logWarning(
-        `the added ${step} would run in ${count} of its unfinished runs: if it must not, guard it with since()`
-      )
-    }
     return problems
   }, RuntimeClock.unskipped))
 
-/** Counts the run in `added`, for each added step that it would do. */
 const checkRun = Effect.fnUntraced(
   function*(
     store: Store,
     definitions: ReadonlyMap<string, Definition>,
-    added: Map<string, number>,
     lines: SharedJournal.Lines,
     run: Entity
   ): Effect.fn.Return<Array<Problem>, ClientError> {
@@ -154,22 +147,18 @@ const checkRun = Effect.fnUntraced(
     ]
     if (journal.start === undefined || journal.result?._tag === "Complete") return []
     if (SharedJournal.mayHaveLines(journal)) SharedJournal.addTo(store, journal, lines)
-    const pacing = yield* Scheduler.Scheduler
-    const modules = Modules.forBody(Matches.first)
-    const finding = definition &&
-      (yield* DeployTrial.check(
-        { ...modules, definition, context: definition.context, pacing },
-        journal,
-        Limits.tickMillis
-      ))
-    const reason = finding === undefined
+    const reason = definition === undefined
       ? `the program has no actor, entity or workflow ${run.entityType}`
-      : finding.mismatch ?? (finding.suspect && ShiftedCalls.textOf(finding.suspect))
-    const unrecorded = [...finding?.added ?? []].filter((key) => !journal.entries.has(key))
-    for (const key of new Set(unrecorded.map((key) => key.replace(/#\d+$/, "")))) {
-      const step = `${key.replace("/", " \"")}" of the workflow ${Format.nameOf(run)}`
-      if (added.size < Limits.problemsMax || added.has(step)) added.set(step, (added.get(step) ?? 0) + 1)
-    }
+      : yield* whyStopped(definition, journal)
     return reason === undefined ? [] : [{ type: run.entityType, id: run.entityId, key: journal.start.ownKey, reason }]
   }
 )
+
+/** The lines that a body logs in this replay would mislead. */
+const whyStopped = (definition: Definition, journal: Journal): Effect.Effect<string | undefined> => {
+  const context = Context.add(definition.context, Logger.CurrentLoggers, new Set())
+  return Effect.map(Effect.setContext(DryRun.run({ ...definition, context }, journal), context), ({ outcome }) => {
+    if (outcome._tag === "Blocked") return outcome.reason
+    return outcome._tag === "Suspended" && outcome.pause?.isBreach ? (outcome.pause.error as Error).message : undefined
+  })
+}

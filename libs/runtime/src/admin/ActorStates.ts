@@ -1,9 +1,9 @@
 /** The stored states of actors. To read them starts no actor. */
 import { Client } from "@dkv/client"
 import { Effect, Option } from "effect"
-import type { Stored } from "../storage/encoding/State.ts"
-import { type Entity, textOf } from "../storage/Layout.ts"
-import type { Store } from "../storage/Store.ts"
+import type { Stored } from "@dkv/shards/storage/encoding/State"
+import { type Entity, textOf } from "@dkv/shards/storage/Layout"
+import type { Store } from "@dkv/shards/storage/Store"
 import { AdminError } from "./AdminError.ts"
 import { decodeOption, type Failure } from "./Application.ts"
 import * as AdminKeys from "./AdminKeys.ts"

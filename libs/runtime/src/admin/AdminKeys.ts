@@ -1,6 +1,6 @@
 /** The key ranges that only an operator reads, and the way back from a key to its names. Both are derived from `Layout`. */
 import { Snowflake } from "effect/cluster"
-import { type Entity, type Kind, type Layout, part, workflowTypes } from "../storage/Layout.ts"
+import { type Entity, type Kind, type Layout, part, workflowTypes } from "@dkv/shards/storage/Layout"
 
 /** All actors, those of a type, or one. An id counts only with its type. */
 export interface Filter {

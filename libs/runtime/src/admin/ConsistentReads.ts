@@ -4,8 +4,8 @@
  */
 import type { ClientError } from "@dkv/client"
 import { Effect, Predicate } from "effect"
-import * as Limits from "../base/Limits.ts"
-import type { Store } from "../storage/Store.ts"
+import * as Limits from "@dkv/shards/base/Limits"
+import type { Store } from "@dkv/shards/storage/Store"
 
 /** `use` gets a store whose `page`, `count` and `getMany` read the present revision. It runs again if that is compacted meanwhile. */
 export const read = <A, E>(

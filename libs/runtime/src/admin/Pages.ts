@@ -2,8 +2,8 @@
 import { Client, type ClientError } from "@dkv/client"
 import { KeyBounds } from "@dkv/protocol"
 import { Effect, Option } from "effect"
-import * as Limits from "../base/Limits.ts"
-import type { Store } from "../storage/Store.ts"
+import * as Limits from "@dkv/shards/base/Limits"
+import type { Store } from "@dkv/shards/storage/Store"
 import { AdminError } from "./AdminError.ts"
 
 export interface Paging {

@@ -1,20 +1,20 @@
 /** Removes failed messages, and all that an actor has, before their time. */
 import { Client, type ClientError, Transaction } from "@dkv/client"
 import { Effect, Stream } from "effect"
-import * as Limits from "../base/Limits.ts"
+import * as Limits from "@dkv/shards/base/Limits"
 import * as Retention from "../retention/Retention.ts"
-import { stepsOf } from "../storage/Changes.ts"
-import type { Entity } from "../storage/Layout.ts"
-import * as Records from "../storage/Records.ts"
-import type { Store } from "../storage/Store.ts"
+import { stepsOf } from "@dkv/shards/storage/Changes"
+import type { Entity } from "@dkv/shards/storage/Layout"
+import * as Records from "@dkv/shards/storage/Records"
+import type { Store } from "@dkv/shards/storage/Store"
 import { AdminError } from "./AdminError.ts"
 import { attempt, type Failure } from "./Application.ts"
 import * as AdminKeys from "./AdminKeys.ts"
 import { isListingOf } from "./MessageLists.ts"
 import * as Pages from "./Pages.ts"
 import * as MessageRepairs from "./MessageRepairs.ts"
-import * as StoredRequests from "../storage/StoredRequests.ts"
-import * as Streams from "../streams/Format.ts"
+import * as StoredRequests from "@dkv/shards/storage/StoredRequests"
+import * as Streams from "@dkv/shards/streams/Format"
 
 /** Removes the failed messages of these actors, and returns their number. */
 export const failed = (store: Store, filter: AdminKeys.Filter): Effect.Effect<number, ClientError> =>

@@ -1,9 +1,9 @@
 /** Finds runs and actors without the name of their workflow or type. It looks into each name, so its cost follows their number. */
 import { Effect } from "effect"
-import * as Limits from "../base/Limits.ts"
-import { textOf } from "../storage/Layout.ts"
-import { folders } from "../storage/Folders.ts"
-import type { Store } from "../storage/Store.ts"
+import * as Limits from "@dkv/shards/base/Limits"
+import { textOf } from "@dkv/shards/storage/Layout"
+import { folders } from "@dkv/shards/storage/Folders"
+import type { Store } from "@dkv/shards/storage/Store"
 import type { Failure } from "./Application.ts"
 import * as RunQueries from "./runs/RunQueries.ts"
 import * as ActorStates from "./ActorStates.ts"

@@ -1,11 +1,11 @@
 /** The runners, the shards, and who owns which. `Limits.machinesMax` and `Limits.shardsMax` bound these lists. */
 import { Client } from "@dkv/client"
 import { Array as Arr, Effect, Stream } from "effect"
-import * as ProbeReports from "../placement/failover/ProbeReports.ts"
-import type { Entry } from "../placement/Registry.ts"
-import { part, shardOf, textOf } from "../storage/Layout.ts"
-import * as Records from "../storage/Records.ts"
-import type { Store } from "../storage/Store.ts"
+import * as ProbeReports from "@dkv/shards/placement/failover/ProbeReports"
+import type { Entry } from "@dkv/shards/placement/Registry"
+import { part, shardOf, textOf } from "@dkv/shards/storage/Layout"
+import * as Records from "@dkv/shards/storage/Records"
+import type { Store } from "@dkv/shards/storage/Store"
 import { type Failure, settings } from "./Application.ts"
 import type { Runner, Shard } from "./Views.ts"
 

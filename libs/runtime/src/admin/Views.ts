@@ -1,8 +1,8 @@
 /** What an operator sees: plain JSON. Times are milliseconds since 1970, from the clock of the process that wrote them. */
 import type { Reply } from "effect/cluster"
-import * as Calls from "../storage/encoding/Message.ts"
-import type * as Records from "../storage/Records.ts"
-import type * as Format from "../workflows/journal/Format.ts"
+import * as Calls from "@dkv/shards/storage/encoding/Message"
+import type * as Records from "@dkv/shards/storage/Records"
+import type * as Format from "@dkv/workflows/journal/Format"
 import { millisOf } from "./AdminKeys.ts"
 
 export interface Runner {

@@ -1,11 +1,11 @@
 /** The browser's client. `docs/guides/applications/browser.md` is the manual. Its imports from other folders are types, except for JSON. */
 // @effect-diagnostics asyncFunction:off globalFetch:off globalTimers:off
 import type { Progress } from "../admin/Subscriptions.ts"
-import * as Json from "../base/Json.ts"
+import * as Json from "@dkv/shards/base/Json"
 import type { ActorType, EventType, Methods, PayloadOf, ResultOf, StateOf, WorkflowType } from "../promise/Caller.ts"
 import type { StreamType } from "../promise/Stream.ts"
-import type { Entry, ReadOptions } from "../streams/Reader.ts"
-import type { StartOptions } from "../workflows/starts/StartWithOptions.ts"
+import type { Entry, ReadOptions } from "@dkv/shards/streams/Reader"
+import type { StartOptions } from "@dkv/workflows/starts/StartWithOptions"
 import { follow } from "./ServerSentEvents.ts"
 import { errorOf, link, type Options, repeat, send, wrongInput } from "./Retries.ts"
 

@@ -1,7 +1,7 @@
 /** The requests of the browser's client, and when they are repeated. */
 // @effect-diagnostics asyncFunction:off newPromise:off globalTimers:off globalDate:off globalRandom:off globalFetch:off extendsNativeError:off
-import * as Json from "../base/Json.ts"
-import type { Problem } from "../delivery/relay/Problem.ts"
+import * as Json from "@dkv/shards/base/Json"
+import type { Problem } from "@dkv/shards/delivery/relay/Problem"
 
 export interface Options {
   /** Wrap `fetch` to add a token or other headers. Default: that of the browser, which sends the cookies of its own site. */

@@ -1,6 +1,6 @@
 /** Reads server-sent events as dkv writes them, and resumes after the last one (HTML Standard §9.2.4 and §9.2.6). */
 // @effect-diagnostics asyncFunction:off globalTimers:off
-import type { Problem } from "../delivery/relay/Problem.ts"
+import type { Problem } from "@dkv/shards/delivery/relay/Problem"
 import { errorOf, isFinal, link, pause, RequestError } from "./Retries.ts"
 
 /** The server sends a comment every 15 s. A longer silence is a dead connection, as after the sleep of a laptop. */

@@ -18,14 +18,14 @@ import {
 } from "effect/cluster"
 import type { ShardingConfig } from "effect/cluster"
 import { type Rpc, RpcSchema, type RpcSerialization } from "effect/rpc"
-import * as Limits from "../base/Limits.ts"
-import type { Subscribe, Subscription } from "../delivery/ReplyWatch.ts"
-import { isOutage, untilAnswered } from "../base/Retries.ts"
-import * as Changes from "../storage/Changes.ts"
-import { orPersistenceError } from "../storage/Commits.ts"
-import * as Warnings from "../base/Warnings.ts"
-import * as Body from "../workflows/body/Body.ts"
-import { Within } from "../workflows/body/Task.ts"
+import * as Limits from "@dkv/shards/base/Limits"
+import type { Subscribe, Subscription } from "@dkv/shards/delivery/ReplyWatch"
+import { isOutage, untilAnswered } from "@dkv/shards/base/Retries"
+import * as Changes from "@dkv/shards/storage/Changes"
+import { orPersistenceError } from "@dkv/shards/storage/Commits"
+import * as Warnings from "@dkv/shards/base/Warnings"
+import * as Body from "@dkv/workflows/body/Body"
+import { Within } from "@dkv/workflows/body/Task"
 
 type Request = Message.OutgoingRequest<Rpc.Any>
 type Sent = Effect.Effect<void, ClusterError.PersistenceError>

@@ -1,14 +1,14 @@
 /** Effect's `MessageStorage`, put together from its parts. */
 import { Effect, Option, Stream } from "effect"
 import { MessageStorage, Snowflake } from "effect/cluster"
-import type { Inbox } from "../delivery/inbox/Inbox.ts"
-import * as Changes from "../storage/Changes.ts"
-import { type Commits, orPersistenceError } from "../storage/Commits.ts"
-import type { Store } from "../storage/Store.ts"
+import type { Inbox } from "@dkv/shards/delivery/inbox/Inbox"
+import * as Changes from "@dkv/shards/storage/Changes"
+import { type Commits, orPersistenceError } from "@dkv/shards/storage/Commits"
+import type { Store } from "@dkv/shards/storage/Store"
 import * as ReplyWriter from "./ReplyWriter.ts"
 import * as Retention from "../retention/Retention.ts"
 import * as RequestWriter from "./RequestWriter.ts"
-import * as StoredRequests from "../storage/StoredRequests.ts"
+import * as StoredRequests from "@dkv/shards/storage/StoredRequests"
 
 export const make = Effect.fnUntraced(function*(
   store: Store,

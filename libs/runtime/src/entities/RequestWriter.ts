@@ -1,13 +1,13 @@
 /** Saves requests, and the acknowledgements and interrupts that their callers send. */
 import { Clock, Effect, Option } from "effect"
 import { type Envelope, MessageStorage, Snowflake } from "effect/cluster"
-import * as Limits from "../base/Limits.ts"
-import { patiently } from "../base/Retries.ts"
-import * as Changes from "../storage/Changes.ts"
-import { type Commits, orPersistenceError } from "../storage/Commits.ts"
-import { ranks } from "../storage/space/Thresholds.ts"
-import * as Records from "../storage/Records.ts"
-import type { Store } from "../storage/Store.ts"
+import * as Limits from "@dkv/shards/base/Limits"
+import { patiently } from "@dkv/shards/base/Retries"
+import * as Changes from "@dkv/shards/storage/Changes"
+import { type Commits, orPersistenceError } from "@dkv/shards/storage/Commits"
+import { ranks } from "@dkv/shards/storage/space/Thresholds"
+import * as Records from "@dkv/shards/storage/Records"
+import type { Store } from "@dkv/shards/storage/Store"
 
 const saved = MessageStorage.SaveResultEncoded.Success()
 

@@ -6,10 +6,10 @@ import { type MessageStorage, Runners, RunnerServer, type Sharding } from "effec
 import { NetAddress } from "effect/net"
 import { RpcClient, RpcSerialization, RpcServer } from "effect/rpc"
 import { Socket, SocketServer } from "effect/socket"
-import type { ActorsError } from "../base/errors/ActorsError.ts"
-import * as Limits from "../base/Limits.ts"
-import * as Frames from "../network/Frames.ts"
-import type { Handler, Transport } from "../network/Transport.ts"
+import type { ActorsError } from "@dkv/shards/base/errors/ActorsError"
+import * as Limits from "@dkv/shards/base/Limits"
+import * as Frames from "@dkv/shards/network/Frames"
+import type { Handler, Transport } from "@dkv/shards/network/Transport"
 
 /** JSON, as in the store. */
 const serialization = RpcSerialization.ndjson

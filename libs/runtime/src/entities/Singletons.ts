@@ -1,10 +1,10 @@
 /** A singleton is not fenced. So it runs only while the lease is certain, and does not start while an evicted runner may still run it. */
 import { Effect, Stream } from "effect"
 import { EntityId, type Sharding } from "effect/cluster"
-import { persistently } from "../base/Retries.ts"
-import type { Session } from "../placement/Session.ts"
-import type { Fences, Lock } from "../storage/Commits.ts"
-import type { Store } from "../storage/Store.ts"
+import { persistently } from "@dkv/shards/base/Retries"
+import type { Session } from "@dkv/shards/placement/Session"
+import type { Fences, Lock } from "@dkv/shards/storage/Commits"
+import type { Store } from "@dkv/shards/storage/Store"
 
 type Service = Sharding.Sharding["Service"]
 

@@ -2,7 +2,7 @@
  * Keeps pages of other sites from calling through their visitor's browser (Fetch Standard, "CORS protocol"; Fetch Metadata §2.3).
  * A body counts as JSON whatever its type, so a plain form could otherwise call an actor with the visitor's cookies.
  */
-import * as Problem from "../delivery/relay/Problem.ts"
+import * as Problem from "@dkv/shards/delivery/relay/Problem"
 
 /** A read passes, because the browser hides its answer from the page. */
 export const refusalOf = (

@@ -2,9 +2,9 @@
 import { Cause, Effect } from "effect"
 import type { AdminError } from "../admin/AdminError.ts"
 import type { Failure } from "../admin/Application.ts"
-import { reasonOf } from "../base/errors/Causes.ts"
-import * as Stacks from "../base/errors/Stacks.ts"
-import * as Problem from "../delivery/relay/Problem.ts"
+import { reasonOf } from "@dkv/shards/base/errors/Causes"
+import * as Stacks from "@dkv/shards/base/errors/Stacks"
+import * as Problem from "@dkv/shards/delivery/relay/Problem"
 
 const codes: Readonly<Record<AdminError["reason"], Problem.Code>> = {
   Invalid: "invalid_argument",

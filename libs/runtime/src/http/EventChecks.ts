@@ -5,11 +5,11 @@ import { AdminError } from "../admin/AdminError.ts"
 import type { Failure } from "../admin/Application.ts"
 import * as RunQueries from "../admin/runs/RunQueries.ts"
 import type { Action } from "../admin/runs/RunRepairs.ts"
-import * as Limits from "../base/Limits.ts"
-import * as Catalog from "../delivery/relay/Catalog.ts"
-import type { Problem } from "../delivery/relay/Problem.ts"
-import * as Target from "../delivery/relay/Target.ts"
-import type { Store } from "../storage/Store.ts"
+import * as Limits from "@dkv/shards/base/Limits"
+import * as Catalog from "@dkv/shards/delivery/relay/Catalog"
+import type { Problem } from "@dkv/shards/delivery/relay/Problem"
+import * as Target from "@dkv/shards/delivery/relay/Target"
+import type { Store } from "@dkv/shards/storage/Store"
 
 /** Without an id, the action is for many runs. */
 export interface Receiver {

@@ -9,11 +9,11 @@ import { Transaction } from "@dkv/client"
 import { Effect, Option } from "effect"
 import { hash } from "node:crypto"
 import { Actors } from "../actors/ActorsService.ts"
-import { clockOf } from "../storage/Store.ts"
-import type { RelayedOperation } from "../delivery/relay/RelayedOperation.ts"
-import * as Problem from "../delivery/relay/Problem.ts"
-import * as Records from "../storage/Records.ts"
-import { entityOf } from "../workflows/journal/Format.ts"
+import { clockOf } from "@dkv/shards/storage/Store"
+import type { RelayedOperation } from "@dkv/shards/delivery/relay/RelayedOperation"
+import * as Problem from "@dkv/shards/delivery/relay/Problem"
+import * as Records from "@dkv/shards/storage/Records"
+import { entityOf } from "@dkv/workflows/journal/Format"
 
 /** Returns `generated`, or the payload of an earlier request with the same idempotency key and the same body. */
 export const firstPayload = Effect.fnUntraced(

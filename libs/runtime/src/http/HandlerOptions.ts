@@ -1,7 +1,7 @@
 /** Checks the options of the HTTP handler. A program may have no compiler, and a mistake here would let everyone in. */
 import { Predicate } from "effect"
 import { AsyncLocalStorage } from "node:async_hooks"
-import { warn } from "../base/ProcessWarnings.ts"
+import { warn } from "@dkv/shards/base/ProcessWarnings"
 import type { Authorize } from "./Authorization.ts"
 
 export interface HandlerOptions {

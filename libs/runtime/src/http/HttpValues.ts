@@ -1,12 +1,12 @@
 /** Values as an external caller writes and reads them over HTTP. */
 import { Effect, Predicate, Result, Schema, type SchemaIssue } from "effect"
 import { hash } from "node:crypto"
-import * as Limits from "../base/Limits.ts"
-import { payloadError } from "../base/errors/PayloadError.ts"
-import type { Actor, Call, Catalog, Described } from "../delivery/relay/Catalog.ts"
-import * as Problem from "../delivery/relay/Problem.ts"
-import type { Prepared } from "../delivery/relay/RelayedOperation.ts"
-import * as Codecs from "../storage/encoding/Codecs.ts"
+import * as Limits from "@dkv/shards/base/Limits"
+import { payloadError } from "@dkv/shards/base/errors/PayloadError"
+import type { Actor, Call, Catalog, Described } from "@dkv/shards/delivery/relay/Catalog"
+import * as Problem from "@dkv/shards/delivery/relay/Problem"
+import type { Prepared } from "@dkv/shards/delivery/relay/RelayedOperation"
+import * as Codecs from "@dkv/shards/storage/encoding/Codecs"
 import type { DurableStream } from "../DurableStream.ts"
 
 /** JSON (RFC 8259). An empty string is no payload. */

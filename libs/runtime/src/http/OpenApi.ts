@@ -1,10 +1,10 @@
 /** The OpenAPI 3.1 document of an application. Its schemas are JSON Schema 2020-12, as those of the catalog (§4.8.24). */
 import { JsonPointer } from "effect"
 import { unescape } from "node:querystring"
-import { statuses } from "../workflows/journal/Format.ts"
+import { statuses } from "@dkv/workflows/journal/Format"
 import { defaultPrefix } from "../Options.ts"
-import type { Actor, Catalog, Described, Workflow } from "../delivery/relay/Catalog.ts"
-import { Problem } from "../delivery/relay/Problem.ts"
+import type { Actor, Catalog, Described, Workflow } from "@dkv/shards/delivery/relay/Catalog"
+import { Problem } from "@dkv/shards/delivery/relay/Problem"
 import { type Name, routes } from "./RequestParsing.ts"
 import * as HttpValues from "./HttpValues.ts"
 

@@ -1,14 +1,14 @@
 /** Parses an HTTP request by the routes for external calls. */
 import { Effect, Option, Predicate, Result } from "effect"
 import { isUtf8 } from "node:buffer"
-import * as Limits from "../base/Limits.ts"
-import { millisOf } from "../base/time/Durations.ts"
-import type * as Spans from "../base/Spans.ts"
-import type { RelayedOperation, Prepared } from "../delivery/relay/RelayedOperation.ts"
-import type { Row } from "../workflows/journal/Format.ts"
-import * as Problem from "../delivery/relay/Problem.ts"
+import * as Limits from "@dkv/shards/base/Limits"
+import { millisOf } from "@dkv/shards/base/time/Durations"
+import type * as Spans from "@dkv/shards/base/Spans"
+import type { RelayedOperation, Prepared } from "@dkv/shards/delivery/relay/RelayedOperation"
+import type { Row } from "@dkv/workflows/journal/Format"
+import * as Problem from "@dkv/shards/delivery/relay/Problem"
 import * as HttpValues from "./HttpValues.ts"
-import type { ReadOptions } from "../streams/Reader.ts"
+import type { ReadOptions } from "@dkv/shards/streams/Reader"
 
 export interface Route {
   readonly method: "GET" | "POST"

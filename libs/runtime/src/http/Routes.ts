@@ -1,7 +1,7 @@
 /** Serves the routes for external calls, for a member and for the handler of a program. */
 import { Effect, type Scope, Stream } from "effect"
-import * as Problem from "../delivery/relay/Problem.ts"
-import * as Target from "../delivery/relay/Target.ts"
+import * as Problem from "@dkv/shards/delivery/relay/Problem"
+import * as Target from "@dkv/shards/delivery/relay/Target"
 import * as StateRoutes from "./StateRoutes.ts"
 import * as OpenApi from "./OpenApi.ts"
 import * as RequestParsing from "./RequestParsing.ts"

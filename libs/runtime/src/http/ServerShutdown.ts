@@ -10,7 +10,7 @@ import { AsyncLocalStorage } from "node:async_hooks"
 import type { IncomingMessage, ServerResponse } from "node:http"
 import type { Http2ServerResponse } from "node:http2"
 import { Server, type Socket } from "node:net"
-import * as Limits from "../base/Limits.ts"
+import * as Limits from "@dkv/shards/base/Limits"
 
 /** `nodeListener` looks so often whether its server is closing. */
 const closeCheckMillis = 250

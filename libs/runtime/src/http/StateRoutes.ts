@@ -2,12 +2,12 @@
 import type { Client } from "@dkv/client"
 import { Effect, Option, type Scope } from "effect"
 import { decodeOption } from "../admin/Application.ts"
-import type { Stored } from "../storage/encoding/State.ts"
-import * as Limits from "../base/Limits.ts"
-import * as Catalog from "../delivery/relay/Catalog.ts"
-import type { Next } from "../delivery/relay/SharedWatches.ts"
-import * as Problem from "../delivery/relay/Problem.ts"
-import * as Target from "../delivery/relay/Target.ts"
+import type { Stored } from "@dkv/shards/storage/encoding/State"
+import * as Limits from "@dkv/shards/base/Limits"
+import * as Catalog from "@dkv/shards/delivery/relay/Catalog"
+import type { Next } from "@dkv/shards/delivery/relay/SharedWatches"
+import * as Problem from "@dkv/shards/delivery/relay/Problem"
+import * as Target from "@dkv/shards/delivery/relay/Target"
 import * as HttpValues from "./HttpValues.ts"
 
 type View = (stored: Client.KeyValue | undefined) => Effect.Effect<unknown, Problem.Problem>

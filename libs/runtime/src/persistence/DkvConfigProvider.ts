@@ -2,7 +2,7 @@
 import { Client, Transaction } from "@dkv/client"
 import { ConfigProvider, Effect, Option } from "effect"
 import type { Layer } from "effect"
-import * as Limits from "../base/Limits.ts"
+import * as Limits from "@dkv/shards/base/Limits"
 import * as Entries from "./Entries.ts"
 
 export interface Options {

@@ -4,16 +4,17 @@ import { Cause, Clock, Context, Duration, Effect, Layer, RcMap } from "effect"
 import type { Scope } from "effect"
 import { Entity } from "effect/cluster"
 import * as PersistedQueue from "effect/persistence/PersistedQueue"
-import * as Limits from "../base/Limits.ts"
-import { part } from "../storage/Layout.ts"
-import { InWorker, withRank } from "../storage/space/Overdraft.ts"
-import { ranks } from "../storage/space/Thresholds.ts"
-import * as QueueOffers from "../workflows/steps/QueueOffers.ts"
+import * as Limits from "@dkv/shards/base/Limits"
+import { part } from "@dkv/shards/storage/Layout"
+import { InWorker, withRank } from "@dkv/shards/storage/space/Overdraft"
+import { ranks } from "@dkv/shards/storage/space/Thresholds"
+import * as QueueOffers from "@dkv/workflows/steps/QueueOffers"
 import * as Entries from "./Entries.ts"
 import * as Elements from "./queue/Elements.ts"
 import * as Keys from "./queue/Keys.ts"
 import * as Taking from "./queue/Taking.ts"
 import * as Worker from "./queue/Worker.ts"
+import { IsChecking } from "@dkv/shards/base/StoredChecks"
 
 export interface Options {
   /** All keys begin with it, for example `"jobs/"`. A missing slash at its end is added. */
@@ -45,7 +46,10 @@ const markingWorkers = (factory: Factory): Factory => ({
   make: (options) =>
     Effect.map(factory.make(options), (queue) => ({
       ...queue,
-      take: (handle) => Effect.provideService(queue.take(handle), InWorker, true)
+      take: (handle) =>
+        Effect.withFiber((fiber) =>
+          fiber.getRef(IsChecking) ? Effect.never : Effect.provideService(queue.take(handle), InWorker, true)
+        )
     }))
 })
 

@@ -2,8 +2,8 @@
 import { Client, deleteAll } from "@dkv/client"
 import { Array as Arr, Clock, Duration, Effect, Layer, Option, Schema } from "effect"
 import * as Persistence from "effect/persistence/Persistence"
-import * as Limits from "../base/Limits.ts"
-import { part } from "../storage/Layout.ts"
+import * as Limits from "@dkv/shards/base/Limits"
+import { part } from "@dkv/shards/storage/Layout"
 import * as Entries from "./Entries.ts"
 
 export interface Options {

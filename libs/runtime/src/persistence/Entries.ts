@@ -1,7 +1,7 @@
 /** What the keys and values of these stores have in common. */
 import { Client, type Transaction } from "@dkv/client"
 import { Data, Effect, Option, Schema } from "effect"
-import * as Limits from "../base/Limits.ts"
+import * as Limits from "@dkv/shards/base/Limits"
 
 /** A value cannot be written or read. */
 export class InvalidValue extends Data.TaggedError("InvalidValue")<{ readonly message: string }> {}

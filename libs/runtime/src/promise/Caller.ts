@@ -2,24 +2,26 @@
 import { Effect, type Layer, Predicate, Record, Schema } from "effect"
 import type { DurableDeferred, Workflow } from "effect/workflow"
 import * as ActorDefinitions from "../actors/ActorDefinitions.ts"
-import * as Exits from "../workflows/journal/Exits.ts"
-import { payloadError } from "../base/errors/PayloadError.ts"
+import * as Exits from "@dkv/workflows/journal/Exits"
+import { payloadError } from "@dkv/shards/base/errors/PayloadError"
 import type { Services } from "../actors/ActorsService.ts"
-import * as ActorSteps from "../workflows/steps/ActorSteps.ts"
-import * as OriginalPayload from "../workflows/steps/OriginalPayload.ts"
+import * as ActorSteps from "@dkv/workflows/steps/ActorSteps"
+import * as OriginalPayload from "@dkv/workflows/steps/OriginalPayload"
 import type { Perform } from "./Bridge.ts"
 import * as DefinitionChecks from "./checks/DefinitionChecks.ts"
 import { type Kind, OperationPromise } from "./OperationPromise.ts"
-import { HasLost } from "../workflows/steps/Children.ts"
-import * as StartWithOptions from "../workflows/starts/StartWithOptions.ts"
-import * as Events from "../workflows/Events.ts"
-import { repeats } from "../workflows/steps/WaitSteps.ts"
+import { HasLost } from "@dkv/workflows/steps/Children"
+import * as StartWithOptions from "@dkv/workflows/starts/StartWithOptions"
+import * as Events from "@dkv/workflows/Events"
+import { repeats } from "@dkv/workflows/steps/WaitSteps"
 import type { StreamType } from "./Stream.ts"
-import type { WithTexts } from "../base/time/Durations.ts"
-import { Mistake } from "../base/errors/Mistake.ts"
-import { shown } from "../base/ValueText.ts"
-import { refuseArgument, surplusOf } from "../base/OptionChecks.ts"
+import type { WithTexts } from "@dkv/shards/base/time/Durations"
+import { Mistake } from "@dkv/shards/base/errors/Mistake"
+import { shown } from "@dkv/shards/base/ValueText"
+import { refuseArgument, surplusOf } from "@dkv/shards/base/OptionChecks"
 import * as Schemas from "./Schemas.ts"
+import { Current } from "@dkv/workflows/body/Body"
+import { isDeepStrictEqual } from "node:util"
 
 type Any<A = unknown> = Effect.Effect<A, unknown, unknown>
 
@@ -97,12 +99,29 @@ const encoders = new WeakMap<Schema.Top, (value: unknown) => Effect.Effect<unkno
 
 /** A checked copy with its defaults. The caller may change the original before it is stored. */
 export const accepted = (title: string, schema: Schema.Top, value: unknown): Any => {
-  if (!encoders.has(schema)) encoders.set(schema, Schema.encodeUnknownEffect(Schema.toCodecJson(schema)))
-  return encoders.get(schema)!(value).pipe(
+  if (!encoders.has(schema)) {
+    // The copy passes the schema of an async definition, so the original need not.
+    const isPlain = Schema.resolveAnnotations(schema)?.["dkv/parse"] !== undefined
+    encoders.set(schema, Schema.encodeUnknownEffect(Schema.toCodecJson(isPlain ? Schemas.any : schema)))
+  }
+  const checked = encoders.get(schema)!(value).pipe(
     Effect.flatMap(Exits.codecOf(schema).decode),
     Effect.mapError(({ issue }) => payloadError(title, issue))
   )
+  return withRealChance(checked)
 }
+
+/** The defaults of a payload are stored, so in a body they may come from any source of chance. */
+const withRealChance = <A>(effect: Any<A>): Any<A> =>
+  Effect.withFiber((fiber) => {
+    const surroundings = fiber.getRef(Current)?.surroundings
+    if (surroundings?.isOpen !== true) return effect
+    return Effect.acquireUseRelease(
+      Effect.sync(() => surroundings.realChances++),
+      () => effect,
+      () => Effect.sync(() => surroundings.realChances--)
+    )
+  })
 
 const checkOptions = {
   work: DefinitionChecks.known("idempotencyKey", "timeout"),
@@ -136,8 +155,7 @@ export const methodsOf = (perform: Perform, actor: AnyActor, methods: object, ki
           }
           return OriginalPayload.provide(method(copy, options), OriginalPayload.of(payload, copy, check))
         }),
-        kind,
-        Predicate.hasProperty(options, "idempotencyKey") && options.idempotencyKey !== undefined
+        kind
       )
     }
   ) as never
@@ -157,7 +175,10 @@ const execution = (
       const execute = begin(workflow, copy as never, key) as Any<never>
       return ActorSteps.match(
         () => execute,
-        () => key === workflow.idempotencyKey(payload) ? execute : Effect.die(new Error(randomKey(workflow._tag)))
+        () =>
+          isDeepStrictEqual(copy, payload) || key === workflow.idempotencyKey(payload)
+            ? execute
+            : Effect.die(new Error(randomKey(workflow._tag)))
       )
     }
   )
@@ -224,8 +245,7 @@ export const make = (perform: Perform): Caller => ({
   start: (workflow, payload, options) =>
     perform(
       unlessMistaken(mistakeOfStart(options), start(workflow, payload, options)),
-      "message",
-      options?.idempotencyKey !== undefined
+      "message"
     ),
   execute: (workflow, payload, surplus?: unknown) => {
     const mistake = Predicate.isObject(surplus) || typeof surplus === "string"
@@ -251,6 +271,6 @@ export const make = (perform: Perform): Caller => ({
         Effect.map(OriginalPayload.of(value, copy, check), (original) => [original])
       )
     })
-    return perform(sent, "message", options?.idempotencyKey !== undefined)
+    return perform(sent, "message")
   }
 })

@@ -1,14 +1,16 @@
 /** Events, and `run.wait`. */
 import { Effect, Option } from "effect"
 import * as Workflows from "../Workflows.ts"
-import type { Body } from "../workflows/body/Body.ts"
-import * as Steps from "../workflows/steps/Steps.ts"
-import * as WaitSteps from "../workflows/steps/WaitSteps.ts"
+import type { Body } from "@dkv/workflows/body/Body"
+import * as Steps from "@dkv/workflows/steps/Steps"
+import * as WaitSteps from "@dkv/workflows/steps/WaitSteps"
 import type { Bridge } from "./Bridge.ts"
 import type { EventType } from "./Caller.ts"
 import * as LazyPromise from "./races/LazyPromise.ts"
 import * as DefinitionChecks from "./checks/DefinitionChecks.ts"
 import * as Schemas from "./Schemas.ts"
+import { BodyBridge } from "./BodyBridge.ts"
+import type { OperationPromise } from "./OperationPromise.ts"
 
 interface Options {
   /** Each wait takes the next event of this name. Without it, a run has only the first one. Default false. */
@@ -42,7 +44,12 @@ export const wait = (
   const received = (value: unknown = true): unknown => value
   const valueOf = Option.match({ onNone: () => undefined, onSome: (sent) => received(parse(sent)) })
   if (!WaitSteps.repeats(effect)) {
-    return bridge.perform(Effect.map(Workflows.wait(effect, options), valueOf), "wait")
+    if (bridge instanceof BodyBridge) bridge.lostEvents.beforeWait(effect.name)
+    const single = bridge.perform(Effect.map(Workflows.wait(effect, options), valueOf), "wait") as OperationPromise<
+      unknown
+    >
+    single.consumers.origin = "event"
+    return single
   }
   Steps.check("wait", effect.name, bridge.context())
   const { drop, match, timeout } = options ?? {}
@@ -53,16 +60,11 @@ export const wait = (
   let isOver = false
   return LazyPromise.make(({ reject, resolve }) => {
     if (isOver) return () => {}
-    // A wait with `match` leaves the events of later waits alone.
-    const close = match === undefined ? bridge.lostEvents.begin(effect.name, body.results) : () => {}
-    const operation = bridge.operate(
-      "wait",
-      (end) => bridge.fork(Effect.map(result, valueOf), (exit) => (close(), end(exit)))
-    )
+    const operation = bridge.operate("wait", (end) => bridge.fork(Effect.map(result, valueOf), end))
     operation.then(resolve, reject)
     return () => {
       isOver = operation.isSettled
-      bridge.withdraw(operation)
+      if (bridge instanceof BodyBridge) bridge.withdraw(operation)
     }
-  }, bridge.lostEvents.unreadOf(effect.name))
+  })
 }

@@ -1,10 +1,10 @@
 /** A `Failure` as the error of a call, a step or a run. */
 import { type Context, Schema, SchemaTransformation } from "effect"
-import { decodeDefect } from "../storage/encoding/Codecs.ts"
-import * as ErrorFields from "../base/errors/ErrorFields.ts"
-import { Failure } from "../base/errors/Failure.ts"
+import { decodeDefect } from "@dkv/shards/storage/encoding/Codecs"
+import * as ErrorFields from "@dkv/shards/base/errors/ErrorFields"
+import { Failure } from "@dkv/shards/base/errors/Failure"
 import * as Schemas from "./Schemas.ts"
-import * as MistakeWarnings from "../base/MistakeWarnings.ts"
+import * as MistakeWarnings from "@dkv/shards/base/MistakeWarnings"
 
 export { Failure }
 

@@ -6,7 +6,7 @@ import { Effect, Exit, Layer, Scope } from "effect"
 import { Sharding } from "effect/cluster"
 import * as Registrar from "../actors/Registrar.ts"
 import type { Services } from "../actors/ActorsService.ts"
-import { ActorsError } from "../base/errors/ActorsError.ts"
+import { ActorsError } from "@dkv/shards/base/errors/ActorsError"
 
 /** One at a time. */
 export type Deploy = (program: Layer.Layer<never, never, Services>) => Effect.Effect<void, never, Services>

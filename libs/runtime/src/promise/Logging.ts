@@ -2,7 +2,7 @@
 import * as Printable from "@dkv/base/Printable"
 import { Cause, Console, Context, Logger, type LogLevel, Predicate, References } from "effect"
 import { format, inspect } from "node:util"
-import { ActorsError } from "../base/errors/ActorsError.ts"
+import { ActorsError } from "@dkv/shards/base/errors/ActorsError"
 
 const methods = ["debug", "info", "warn", "error"] as const
 

@@ -8,6 +8,7 @@
  */
 import { ConsumerCount } from "./races/ConsumerCount.ts"
 import * as PromisePatches from "./races/PromisePatches.ts"
+import * as CallSites from "@dkv/shards/base/CallSites"
 
 /** When the function returns, a `message` is always completed, `work` is if the function has not awaited it, and a `wait` never is. */
 export type Kind = "message" | "work" | "wait"
@@ -28,9 +29,10 @@ export class OperationPromise<A> extends Promise<A> {
   onAwait: (() => void) | undefined
   readonly consumers: ConsumerCount = new ConsumerCount()
   isSettled = false
-  /** Whether the function has asked for more at its result, and whether it has used that result later. */
+  /** Whether the function has asked for more at its result. */
   hasEffect = false
-  private isUsedLate = false
+  /** Of a wait: where the body has given it a callback that has run, and has returned nothing. */
+  flag: CallSites.Place | undefined
   private hasFailed = false
   private isLeft = false
   private handlers = 0
@@ -64,25 +66,9 @@ export class OperationPromise<A> extends Promise<A> {
     this.isLeft = this.hasLost
   }
 
-  get isInRace(): boolean {
-    return this.joined?.some(({ values }) => values.length > 1) === true
-  }
-
-  /** Whether the function may await another kind of promise too, as in `race([wait, other])` or `wait.then(stop); await other`. */
-  get mayHaveCompany(): boolean {
-    const last = this.joined?.at(-1)
-    return this.hasCallback || (last?.errors.length === 1 && last.values.length === 1)
-  }
-
   /** Whether no code has wanted its result. The callback of a `then` that has lost still runs, and may have begun work. */
   get isUnread(): boolean {
     return !this.consumers.isTaken && !(this.hasEffect && this.hasCallback)
-  }
-
-  /** Whether it is not certain that the function has seen its result. */
-  get mayBeUnread(): boolean {
-    return !this.hasEffect && !this.isUsedLate &&
-      this.joined?.some(({ errors, values }) => errors.length + values.length > 2) !== true
   }
 
   /**
@@ -110,9 +96,13 @@ export class OperationPromise<A> extends Promise<A> {
     this.hasThen = true
     return (onValue, onError) => {
       if (!mayBeRace || !this.isRead || !isNative(onValue) || !isNative(onError)) {
-        this.hasCallback ||= typeof onValue === "function" && !isNative(onValue)
+        const isCallback = typeof onValue === "function" && !isNative(onValue)
+        this.hasCallback ||= isCallback
         this.use(typeof onValue === "function")
-        const next = (this.result.promise as Promise<A>).then(onValue, onError)
+        const next = (this.result.promise as Promise<A>).then(
+          isCallback && !isMember ? this.noting(onValue) : onValue,
+          onError
+        )
         return isMember ? next : PromisePatches.onThen(this.consumers, onValue, next)
       }
       this.hasThen = this.isRead = false
@@ -158,6 +148,16 @@ export class OperationPromise<A> extends Promise<A> {
     this.result.reject(error)
   }
 
+  private noting<V, B>(callback: (value: V) => B): (value: V) => B {
+    if (this.consumers.origin !== "event") return callback
+    const place = CallSites.capture()
+    return (value) => {
+      const returned = callback(value)
+      if (returned === undefined || returned instanceof Promise) this.flag = place
+      return returned
+    }
+  }
+
   private settle(outcome: unknown): void {
     this.isSettled = true
     this.consumers.settle(outcome)
@@ -166,7 +166,7 @@ export class OperationPromise<A> extends Promise<A> {
   private use(isAwaited: boolean): void {
     this.handlers++
     this.isAwaited ||= isAwaited
-    this.isUsedLate ||= isAwaited && this.isSettled
+
     this.onAwait?.()
   }
 

@@ -1,15 +1,12 @@
 /** The key and the payload that each replay of an async body gets. */
-import { Effect, Predicate, Result, Schema } from "effect"
+import { Predicate, Result } from "effect"
 import { isDeepStrictEqual } from "node:util"
-import * as Limits from "../base/Limits.ts"
-import { type Body, nothing } from "../workflows/body/Body.ts"
-import * as Task from "../workflows/body/Task.ts"
-import * as Exits from "../workflows/journal/Exits.ts"
-import * as Format from "../workflows/journal/Format.ts"
-import * as ErrorValues from "../base/errors/ErrorValues.ts"
+import * as Limits from "@dkv/shards/base/Limits"
+import { type Body } from "@dkv/workflows/body/Body"
+import * as Exits from "@dkv/workflows/journal/Exits"
+import * as Format from "@dkv/workflows/journal/Format"
+import * as ErrorValues from "@dkv/shards/base/errors/ErrorValues"
 import * as Schemas from "./Schemas.ts"
-
-const step = { ...Format.payloadStep, isOptional: true, isAlwaysWanted: true } as const
 
 /**
  * The stored key, because a deploy may change the function. Released programs name the children of each round of `continueWith`
@@ -21,28 +18,26 @@ export const storedKey = ({ head, start }: Body["state"]["journal"]): string | u
 /**
  * The output of the schema. The stored input has its defaults, but a transform may generate more:
  *
- *     z.object({ id: z.string() }).transform((order) => ({ ...order, token: randomUUID() }))
+ *     z.object({ id: z.string() }).transform((order) => ({ ...order, token: nanoid() }))
  *
- * So the journal gets the fields in which two outputs differ.
+ * So if the schema changes the input, the first turn stores the fields in which two outputs differ.
  */
-export const parse = <A>(
-  body: Body,
-  schema: Schemas.Standard<unknown, A> | undefined,
-  input: unknown
-): Effect.Effect<A> => {
-  const { isBeyondJournal, journal } = body.state
-  const payload = Schemas.parse(schema, input)
-  if (!Predicate.isObject(payload)) return Effect.succeed(payload)
-  const other = (isBeyondJournal && !body.isTrial ? Schemas.parse(schema, input) : payload) as typeof payload
+export const parse = <A>(body: Body, schema: Schemas.Standard<unknown, A> | undefined, stored: unknown): A => {
+  const { journal, markers, turn } = body.state
+  const input = ErrorValues.decode(stored)
+  const parsed = (): A => body.surroundings.withRealChance(() => Schemas.parse(schema, input))
+  const payload = parsed()
+  if (!Predicate.isObject(payload) || payload === input) return payload
+  const recorded = journal.entries.get(Format.keyOf(Format.payloadStep))?.exit
+  if (recorded?._tag === "Success") {
+    return Object.assign(Object.isFrozen(payload) ? { ...payload } : payload, ErrorValues.decode(recorded.value))
+  }
+  if (turn.kind !== "new" || isDeepStrictEqual(payload, input)) return payload
+  const other = parsed() as typeof payload
   const generated = Object.entries(payload).filter(([name, value]) =>
     !isDeepStrictEqual(value, other[name]) && Result.isSuccess(Result.try(() => ErrorValues.encode(value)))
   )
-  if (generated.length === 0 && !journal.entries.has(Format.keyOf(step))) return Effect.succeed(payload)
-  const work = Task.inFiber(() =>
-    Effect.succeed(Task.result(Exits.success(ErrorValues.encode(Object.fromEntries(generated)))))
-  )
-  return Effect.map(
-    Effect.orDie(Effect.flatten(body.perform({ ...nothing, ...step, successSchema: Schema.Any, work }))),
-    (fields) => Object.assign(Object.isFrozen(payload) ? { ...payload } : payload, ErrorValues.decode(fields))
-  )
+  const exit = Exits.success(ErrorValues.encode(Object.fromEntries(generated)))
+  if (generated.length > 0) markers.push({ ...Format.payloadStep, startedAt: turn.at, isOptional: true, exit })
+  return payload
 }

@@ -1,13 +1,13 @@
 /** What the body of an async workflow gets. */
 import type { Duration } from "effect"
-import type { Given } from "../workflows/journal/Labels.ts"
-import type { Log } from "../workflows/steps/LabelsAndLog.ts"
+import type { Given } from "@dkv/workflows/journal/Labels"
+import type { Log } from "@dkv/workflows/steps/LabelsAndLog"
 import type * as Caller from "./Caller.ts"
 import type * as Step from "./Step.ts"
 import type { Append } from "./Stream.ts"
-import type { Options as WaitOptions } from "../workflows/steps/WaitSteps.ts"
-import type { Instant } from "../base/time/Dates.ts"
-import type { WithTexts } from "../base/time/Durations.ts"
+import type { Options as WaitOptions } from "@dkv/workflows/steps/WaitSteps"
+import type { Instant } from "@dkv/shards/base/time/Dates"
+import type { WithTexts } from "@dkv/shards/base/time/Durations"
 
 type Received<A> = A extends void ? true : A
 

@@ -2,12 +2,34 @@
 import { Effect, Predicate, Result, Schema, SchemaIssue, SchemaTransformation } from "effect"
 import type { StandardJSONSchemaV1, StandardSchemaV1 } from "effect/StandardSchema"
 import { isDeepStrictEqual } from "node:util"
-import * as Json from "../base/Json.ts"
-import * as ErrorValues from "../base/errors/ErrorValues.ts"
+import * as Json from "@dkv/shards/base/Json"
+import * as ErrorValues from "@dkv/shards/base/errors/ErrorValues"
 
 export type Standard<Input = unknown, Output = Input> = StandardSchemaV1<Input, Output>
 
+/** The copies of payloads that only dkv has, with what their schema has made of them. Nothing changes these, so one parse is enough. */
+const copies = new WeakMap<object, { result?: StandardSchemaV1.Result<unknown>; key?: string }>()
+
+const keepCopy = (value: unknown): void => {
+  if (Predicate.isObjectKeyword(value) && !copies.has(value)) copies.set(value, {})
+}
+
 const validate = (schema: Standard | undefined, value: unknown): StandardSchemaV1.Result<unknown> => {
+  const copy = copies.get(value as object)
+  return copy === undefined ? validateAnew(schema, value) : copy.result ??= validateAnew(schema, value)
+}
+
+/** The key of a payload. */
+export const keyOf = <A>(
+  schema: Standard<unknown, A> | undefined,
+  input: unknown,
+  key: (payload: A) => string
+): string => {
+  const copy = copies.get(input as object) ?? {}
+  return copy.key ??= key(parse(schema, input))
+}
+
+const validateAnew = (schema: Standard | undefined, value: unknown): StandardSchemaV1.Result<unknown> => {
   const result = schema === undefined ? { value } : schema["~standard"].validate(value)
   if (!Predicate.isPromise(result)) return result
   // The issue below reports the mistake. A rejection would also end the process.
@@ -25,10 +47,12 @@ export const parse = <A>(schema: Standard<unknown, A> | undefined, input: unknow
 }
 
 /** Fills in the defaults, so that a replay gets the same ones. An output that the schema would change again cannot be stored whole. */
-const withDefaults = (schema: Standard | undefined, input: unknown): unknown => {
+const withDefaults = (schema: Standard | undefined, input: unknown, isCopy: boolean): unknown => {
+  if (isCopy) keepCopy(input)
   const once = validate(schema, input)
   if (schema === undefined || once.issues !== undefined) return input
   if (isDeepStrictEqual(once.value, input)) return input
+  if (isCopy) keepCopy(once.value)
   const twice = validate(schema, once.value)
   const isStable = Result.try(() =>
     twice.issues === undefined &&
@@ -54,7 +78,7 @@ const withAdded = (schema: Standard, input: unknown, output: unknown, paths: Rea
       : !path.some((_, index) => refused.has(path.slice(0, index + 1).join()))
   )
   if (kept.length < paths.length) return withAdded(schema, input, output, kept)
-  const again = validate(schema, input)
+  const again = validateAnew(schema, input)
   if (result.issues !== undefined || again.issues !== undefined) return input
   // A transform may ask whether a field was given. Only what the schema generates may differ.
   const isAltered = (name: string): boolean =>
@@ -90,8 +114,8 @@ const issueOf = (error: unknown): SchemaIssue.Issue =>
     new SchemaIssue.InvalidValue({ message: (error as Error).message })
   )
 
-/** Its type is the input of the Standard Schema, so a value may be decoded and encoded any number of times. */
-export const of = <A>(schema?: Standard): Schema.Codec<A, unknown> => {
+/** Its type is the input of the Standard Schema, so a value may be decoded and encoded any number of times. With `isCopy`, the program never gets a decoded value. */
+export const of = <A>(schema?: Standard, isCopy = false): Schema.Codec<A, unknown> => {
   if (schema !== undefined && !Predicate.hasProperty(schema, "~standard")) {
     throw new Error("a schema must be a Standard Schema, such as z.object({ … }) or Schema.toStandardSchemaV1(…)")
   }
@@ -105,7 +129,8 @@ export const of = <A>(schema?: Standard): Schema.Codec<A, unknown> => {
   return Schema.Any.pipe(Schema.decodeTo(
     checked,
     SchemaTransformation.transformEffect({
-      decode: (json) => Effect.try({ try: () => withDefaults(schema, ErrorValues.decode(json)), catch: issueOf }),
+      decode: (json) =>
+        Effect.try({ try: () => withDefaults(schema, ErrorValues.decode(json), isCopy), catch: issueOf }),
       encode: (value) => Effect.try({ try: () => ErrorValues.encode(value), catch: issueOf })
     })
   )).annotate({ "dkv/jsonSchema": () => describe(schema), "dkv/parse": (input: unknown) => parse(schema, input) })

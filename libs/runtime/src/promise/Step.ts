@@ -1,20 +1,20 @@
 /** `run.step`. Neither the wait for its result nor its attempt needs a fiber. */
 import { Cause, Context, Effect, Exit, Result, Tracer } from "effect"
-import * as RuntimeClock from "../base/time/RuntimeClock.ts"
+import * as RuntimeClock from "@dkv/shards/base/time/RuntimeClock"
 import type * as Workflows from "../Workflows.ts"
-import type { Body } from "../workflows/body/Body.ts"
-import * as Task from "../workflows/body/Task.ts"
-import * as Exits from "../workflows/journal/Exits.ts"
-import * as Steps from "../workflows/steps/Steps.ts"
+import type { Body } from "@dkv/workflows/body/Body"
+import * as Task from "@dkv/workflows/body/Task"
+import * as Exits from "@dkv/workflows/journal/Exits"
+import * as Steps from "@dkv/workflows/steps/Steps"
 import * as Bridge from "./Bridge.ts"
 import { type Failure, failureSchema, warnOfClass } from "./Failure.ts"
-import * as ErrorValues from "../base/errors/ErrorValues.ts"
+import * as ErrorValues from "@dkv/shards/base/errors/ErrorValues"
 import * as Schemas from "./Schemas.ts"
 import type { Limits } from "../WorkflowSettings.ts"
-import * as Format from "../workflows/journal/Format.ts"
-import * as Appends from "../workflows/steps/Appends.ts"
+import * as Format from "@dkv/workflows/journal/Format"
+import * as Appends from "@dkv/workflows/steps/Appends"
 import { type Append, entryOf } from "./Stream.ts"
-import type { WithTexts } from "../base/time/Durations.ts"
+import type { WithTexts } from "@dkv/shards/base/time/Durations"
 import type { OperationPromise } from "./OperationPromise.ts"
 
 export interface Attempt extends Workflows.Attempt {
@@ -69,6 +69,7 @@ export const ask = <A>(
     const task = Steps.plan(body, name, given as Steps.Options, {
       ...schemas,
       context,
+      source: code,
       work: workOf(owner, code),
       undo: undo && {
         errorSchema: failureSchema,
@@ -83,9 +84,9 @@ export const ask = <A>(
     return body.ask(task, {
       take: (exit) => {
         const rejection = stop?.()
-        hasReturned = exit?._tag === "Success" && rejection === undefined
+        hasReturned = exit._tag === "Success" && rejection === undefined
         if (rejection !== undefined) end(rejection)
-        else if (exit?._tag === "Success") end(Exit.succeed(ErrorValues.decode(exit.value ?? null)))
+        else if (exit._tag === "Success") end(Exit.succeed(ErrorValues.decode(exit.value ?? null)))
         else bridge.fork(Effect.flatten(body.decode(task, exit)), end)
       }
     })
@@ -131,8 +132,9 @@ const workOf = (owner: Owner, code: Code, isUndo = false): Task.Work => (job) =>
     fiber.addObserver(end)
     return () => fiber.interruptUnsafe()
   }
-  const cancel = Bridge.start(owner, job.context, begin, end)
-  return () => (cancel(), end(Exit.interrupt()))
+  const bridge = new Bridge.Bridge(owner, job.context, end)
+  void bridge.start(() => begin(bridge))
+  return () => (bridge.close(), end(Exit.interrupt()))
 }
 
 const endOf = (exit: Exit.Exit<unknown, Failure>): Task.Ended => {

@@ -1,13 +1,13 @@
 /** Streams for async functions. `docs/guides/applications/streams.md` is the manual. */
 import { Effect, Schema } from "effect"
 import * as DurableStream from "../DurableStream.ts"
-import type { Appended } from "../storage/Changes.ts"
-import { Mistake } from "../workflows/body/Task.ts"
-import * as Appends from "../workflows/steps/Appends.ts"
-import * as OriginalPayload from "../workflows/steps/OriginalPayload.ts"
+import type { Appended } from "@dkv/shards/storage/Changes"
+import { Mistake } from "@dkv/workflows/body/Task"
+import * as Appends from "@dkv/workflows/steps/Appends"
+import * as OriginalPayload from "@dkv/workflows/steps/OriginalPayload"
 import type { Perform } from "./Bridge.ts"
 import * as DefinitionChecks from "./checks/DefinitionChecks.ts"
-import * as ErrorValues from "../base/errors/ErrorValues.ts"
+import * as ErrorValues from "@dkv/shards/base/errors/ErrorValues"
 import * as Schemas from "./Schemas.ts"
 
 export interface StreamType<Input = never, Output = unknown> {

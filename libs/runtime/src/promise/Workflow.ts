@@ -1,12 +1,12 @@
 /** Workflows whose bodies are async functions. `docs/guides/workflows/workflows.md` is the manual. */
 // @effect-diagnostics asyncFunction:off
-import { DateTime, type Duration, Effect, Layer, Predicate, Schema } from "effect"
-import { Workflow, WorkflowEngine } from "effect/workflow"
-import * as Limits from "../base/Limits.ts"
+import { DateTime, type Duration, Effect, Layer, Predicate, Schema, Exit } from "effect"
+import { Workflow } from "effect/workflow"
+import * as Limits from "@dkv/shards/base/Limits"
 import * as Workflows from "../Workflows.ts"
-import type { Body } from "../workflows/body/Body.ts"
-import { Mistake, unstorable } from "../workflows/body/Task.ts"
-import { inRun } from "../workflows/steps/ActorSteps.ts"
+import { type Body, unfitPayload } from "@dkv/workflows/body/Body"
+import { Mistake, unstorable } from "@dkv/workflows/body/Task"
+import { inRun } from "@dkv/workflows/steps/ActorSteps"
 import * as Bridge from "./Bridge.ts"
 import * as Caller from "./Caller.ts"
 import { type Failure, failureSchema } from "./Failure.ts"
@@ -16,17 +16,24 @@ import * as Schemas from "./Schemas.ts"
 import * as Step from "./Step.ts"
 import * as Event from "./Event.ts"
 import type { Settings } from "../WorkflowSettings.ts"
-import * as LabelsAndLog from "../workflows/steps/LabelsAndLog.ts"
+import * as LabelsAndLog from "@dkv/workflows/steps/LabelsAndLog"
 import type { WorkflowRun } from "./Run.ts"
 import { appendWith, type StreamType } from "./Stream.ts"
-import * as Spans from "../base/Spans.ts"
-import { asOneValue } from "../base/time/Durations.ts"
-import { shown } from "../base/ValueText.ts"
-import { refuseArgument } from "../base/OptionChecks.ts"
+import * as Spans from "@dkv/shards/base/Spans"
+import { asOneValue } from "@dkv/shards/base/time/Durations"
+import { shown } from "@dkv/shards/base/ValueText"
+import { refuseArgument } from "@dkv/shards/base/OptionChecks"
 import * as DefinitionLists from "./checks/DefinitionLists.ts"
-import * as CallSites from "../base/CallSites.ts"
+import * as CallSites from "@dkv/shards/base/CallSites"
 import type { OperationPromise } from "./OperationPromise.ts"
 import * as PromisePatches from "./races/PromisePatches.ts"
+import * as AsyncContexts from "@dkv/shards/base/AsyncContexts"
+import * as MistakeWarnings from "@dkv/shards/base/MistakeWarnings"
+import * as Slices from "@dkv/workflows/turns/Slices"
+import { BodyBridge } from "./BodyBridge.ts"
+import * as Deadlines from "./races/Deadlines.ts"
+import { isPlain } from "./races/LostEvents.ts"
+import { GuardOrder } from "./checks/GuardOrder.ts"
 
 interface Definition<Payload, Result, Input> extends Omit<Settings<NoInfer<Payload>>, "retention"> {
   /** How long its finished runs are kept. Default: `retention.workflows` of the application. */
@@ -68,8 +75,8 @@ export const workflow = <Payload extends object, Result, Input = Payload>(
   DefinitionChecks.needs(`key of ${name}`, definition?.key, "function", "key: ({ id }) => id")
   DefinitionLists.check(`streams of ${name}`, definition.streams, "effect")
   observeRaces()
-  const keyOf = (input: unknown): string => definition.key(Schemas.parse(definition.payload, input))
-  const base = Schemas.of<unknown>(definition.payload)
+  const keyOf = (input: unknown): string => Schemas.keyOf(definition.payload, input, definition.key)
+  const base = Schemas.of<unknown>(definition.payload, true)
   const hasKey = Schema.makeFilter((input: unknown) => {
     if (!Predicate.isObject(input)) return "it must be an object"
     const key: unknown = keyOf(input)
@@ -91,15 +98,16 @@ export const workflow = <Payload extends object, Result, Input = Payload>(
     limit: typeof limit === "function" ? parsing(limit) : limit,
     labels: typeof labels === "function" ? parsing(labels) : labels
   })
-  const layer = effect.toLayer((input) =>
-    inRun((body) => {
-      const key = ReplayPayloads.storedKey(body.state.journal) ?? keyOf(input)
-      body.style = "async"
-      return Effect.flatMap(
-        ReplayPayloads.parse(body, definition.payload, input),
-        (payload) => drive(body, effect, key, (run) => definition.run(run, payload))
+  const layer = effect.toLayer((stored) =>
+    inRun((body) =>
+      Effect.flatMap(
+        body.orBlock(Effect.sync(() => ReplayPayloads.parse(body, definition.payload, stored)), unfitPayload),
+        (payload) => {
+          const key = ReplayPayloads.storedKey(body.state.journal) ?? definition.key(payload)
+          return drive(body, effect, key, (run) => definition.run(run, payload))
+        }
       )
-    })
+    )
   )
   return { effect: effect as never, layer: Layer.provide(layer, Layer.succeed(Spans.IsAsync, true)), events, streams }
 }
@@ -111,32 +119,22 @@ const drive = (
   code: (run: WorkflowRun<unknown>) => unknown
 ): Effect.Effect<unknown, Failure> => {
   const owner: Step.Owner = { name: type._tag, id: key, body, attempts: new Set() }
-  let first!: Bridge.Bridge
+  let first!: BodyBridge
+  let guards: GuardOrder | undefined
   /** A body, its steps and its compensations use one `Run`. This is the one of them that is calling it. */
   const caller = (): Bridge.Bridge => Bridge.current()?.owner === owner ? Bridge.current()! : first
   const perform: Bridge.Perform = (effect, kind) => caller().perform(effect, kind)
   /**
-   * A queue that the process shares starts a job in the asynchronous context of another one. While a step works, nothing shows
-   * whether such code belongs to it or to the body. A message with an idempotency key is right as part of the step in both
-   * cases. Anything else is recorded for the body, but a replay need not take it.
+   * A queue that the process shares starts a job in the asynchronous context of another one. Outside of a turn, such code can only belong
+   * to a step.
    */
-  const performAnywhere: Bridge.Perform = (effect, kind, hasKey) => {
+  const anywhere = (): Bridge.Bridge => {
     const [attempt] = owner.attempts
-    if (attempt === undefined || Bridge.current()?.owner === owner) return perform(effect, kind)
-    if (kind === "message" && hasKey === true) return attempt.perform(effect, kind)
-    const { WorkflowInstance } = WorkflowEngine
-    first.warn(lostContext)
-    return perform(
-      Effect.provideService(
-        effect,
-        WorkflowInstance,
-        WorkflowInstance.initial(body.instance.workflow, body.instance.executionId)
-      ),
-      kind
-    )
+    return attempt === undefined || Bridge.current()?.owner === owner || body.surroundings.isOpen ? caller() : attempt
   }
+  const performAnywhere: Bridge.Perform = (effect, kind) => anywhere().perform(effect, kind)
   const begun = <A>(title: string, promise: Promise<A>): Promise<A> => {
-    if (caller() === first) first.contract?.onBegin(title, begun, promise as OperationPromise<A>)
+    if (caller() === first) first.awaits.onBegin(title, begun, promise as OperationPromise<A>)
     return promise
   }
   const run: WorkflowRun<unknown> = {
@@ -144,7 +142,11 @@ const drive = (
     get key() {
       const { ownKey } = body.state.journal.start!
       if (ownKey !== undefined && ownKey !== key.slice(0, Limits.namePartLengthMax)) {
-        first.contract?.report("changed-key", CallSites.lineOf(CallSites.capture()), otherKey(ownKey))
+        const [line, text] = [
+          CallSites.lineOf(CallSites.capture()),
+          `the workflow ${owner.name} "${key}" ${otherKey(ownKey)}`
+        ]
+        MistakeWarnings.report(first.context(), { kind: "changed-key", line, type: owner.name, text })
       }
       return key
     },
@@ -159,6 +161,7 @@ const drive = (
           `until of the step "${name}" must be a promise, and is ${shown(options.until)}: write until: run.wait(Stop)`
         )
       }
+      guards?.onStep(name)
       return begun(`the step "${name}"`, Step.ask(owner, caller(), name, work, options))
     },
     sleep: (name, time, surplus?: unknown) => {
@@ -169,45 +172,52 @@ const drive = (
       begun(`the wait for "${event?.effect?.name}"`, Event.wait(body, caller(), event, options) as Promise<never>),
     undo: (compensation) => {
       if (caller() !== first) throw new Mistake("run.undo belongs in the body: give a step the option undo")
-      first.addUndo(Workflow.withCompensation(Effect.void, () => compensate(owner, compensation)))
+      if (!first.mayUndo()) return
+      const [context, asyncContext] = [first.context(), AsyncContexts.capture()]
+      const code = (): unknown => {
+        const bridge = Bridge.current()
+        return AsyncContexts.within(asyncContext, bridge, compensation)
+      }
+      body.addUndo((exit) =>
+        Exit.isSuccess(exit) || body.instance.abandoned
+          ? Effect.void
+          : Effect.provideContext(compensate(owner, code), context)
+      )
     },
     append: appendWith(performAnywhere),
     label: (labels) => {
-      const bridge = caller()
-      if (!bridge.isOver) Bridge.apart(() => LabelsAndLog.setLabels(body, bridge.context(), labels))
+      const bridge = anywhere()
+      if (!bridge.isOver) LabelsAndLog.setLabels(body, bridge.context(), labels)
     },
-    log: LabelsAndLog.logOf((line) => {
-      const bridge = caller()
-      Bridge.apart(() => bridge.fork(line, () => {}))
-    }),
+    log: LabelsAndLog.logOf((line) => anywhere().log(line)),
     random: (surplus?: unknown) => {
       refuseArgument("run.random", surplus, "multiply its result, which is from 0 to below 1")
       return perform(Workflows.random)
     },
     uuid: () => perform(Workflows.uuid),
-    since: (marker) => perform(Workflows.since(marker)),
+    since: (marker) => {
+      ;(guards ??= new GuardOrder(body)).onGuard(marker)
+      return perform(Workflows.since(marker))
+    },
     now: () => perform(Workflows.step("now", DateTime.nowAsDate, { success: Schema.Date })),
     continueWith: (payload) => {
-      caller().contract?.onEnd()
+      if (caller() === first) first.awaits.onEnd()
       const accepted = Effect.mapError(Caller.accepted(type._tag, type.payloadSchema, payload), unstorable)
       return caller().complete().then(() =>
         perform(Effect.flatMap(accepted, (copy) => Workflows.continueWith(type, copy)))
       )
     }
   }
-  return Bridge.run(owner, async (bridge) => {
+  return runInBody(owner, async (bridge) => {
     first = bridge
-    try {
-      const result = await code(run)
-      bridge.contract?.onEnd()
-      return result
-    } finally {
-      bridge.endTrail()
-      // The losers of a race have yet to add their compensations.
-      if (body.state.journal.heldFailure !== undefined) await bridge.settle()
-    }
+    const result = await code(run)
+    bridge.awaits.onEnd()
+    return result
   })
 }
+
+const runInBody = <A>(owner: Step.Owner, code: (bridge: BodyBridge) => Promise<A>): Effect.Effect<A, Failure> =>
+  Bridge.runWith((context, end) => new BodyBridge(owner, context, end, owner.body), code)
 
 const otherKey = (first: string): string =>
   `reads run.key, which is the key of the payload of continueWith, but the run keeps its first key "${first}". So an event for ` +
@@ -215,15 +225,22 @@ const otherKey = (first: string): string =>
 
 /** Only these show whether a wait or a step has lost. */
 const observeRaces = (): void =>
-  PromisePatches.observe((members) => Bridge.current()?.contract && Bridge.current()!.lostEvents.onRace(members))
-
-const lostContext = "uses its run from code that has lost its asynchronous context, such as a job of a shared queue. " +
-  "A replay may be blocked if that code belongs to a step: wrap the job in AsyncLocalStorage.bind"
+  PromisePatches.observe(() => {
+    const body = Slices.current() && AsyncContexts.current()?.body as Body | undefined
+    const bridge = body?.surroundings.isOpen === true ? body.driver : undefined
+    if (!(bridge instanceof BodyBridge)) return undefined
+    return {
+      beforeRace: (members) => Deadlines.inOrderOfTimes(body!, bridge.perform, members),
+      onRace: (members, result, hasWinner, callee) => {
+        if (members.some(isPlain)) bridge.lostEvents.onRace(members, result, hasWinner, CallSites.capture(callee, 3))
+      }
+    }
+  })
 
 /** A `Failure` joins that of the run, and the next compensation follows. As a defect, it would block the run. */
-const compensate = (owner: Bridge.Owner, compensation: () => unknown): Effect.Effect<void> =>
+const compensate = (owner: Step.Owner, compensation: () => unknown): Effect.Effect<void> =>
   Effect.tapError(
-    Bridge.run(owner, async (bridge) => {
+    runInBody(owner, async (bridge) => {
       try {
         await compensation()
       } catch (error) {

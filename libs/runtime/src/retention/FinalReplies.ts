@@ -1,9 +1,9 @@
 /** The writes that end a stored request with a reply. */
 import { type Reply, Snowflake } from "effect/cluster"
-import type { Changes } from "../storage/Changes.ts"
-import type { Kind, Layout } from "../storage/Layout.ts"
-import * as Records from "../storage/Records.ts"
-import * as Format from "../workflows/journal/Format.ts"
+import type { Changes } from "@dkv/shards/storage/Changes"
+import type { Kind, Layout } from "@dkv/shards/storage/Layout"
+import * as Records from "@dkv/shards/storage/Records"
+import * as Format from "@dkv/workflows/journal/Format"
 
 /** Takes the request out of its inbox, stores its replies, and lists it for retention. */
 export const write = (

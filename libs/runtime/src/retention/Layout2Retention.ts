@@ -3,12 +3,12 @@ import { Client, type ClientError } from "@dkv/client"
 import { Effect, Option } from "effect"
 import type { ClusterError } from "effect/cluster"
 import type { Kept } from "./WorkflowRetentions.ts"
-import type { Commits } from "../storage/Commits.ts"
-import * as Layout from "../storage/Layout.ts"
-import * as Records from "../storage/Records.ts"
-import { clockOf, type Store } from "../storage/Store.ts"
-import * as Format from "../workflows/journal/Format.ts"
-import * as Removal from "../workflows/journal/Removal.ts"
+import type { Commits } from "@dkv/shards/storage/Commits"
+import * as Layout from "@dkv/shards/storage/Layout"
+import * as Records from "@dkv/shards/storage/Records"
+import { clockOf, type Store } from "@dkv/shards/storage/Store"
+import * as Format from "@dkv/workflows/journal/Format"
+import * as Removal from "@dkv/workflows/journal/Removal"
 
 /**
  * Removes a run of that list. Returns 1 if it has, or else 0. A parent that is not finished may replay, and would then start its child

@@ -7,8 +7,8 @@
  * keep pace there too. So a removal may take longer after a slow read, and on a disk that is slow even for the smallest one.
  */
 import { Effect } from "effect"
-import * as Limits from "../base/Limits.ts"
-import * as RuntimeClock from "../base/time/RuntimeClock.ts"
+import * as Limits from "@dkv/shards/base/Limits"
+import * as RuntimeClock from "@dkv/shards/base/time/RuntimeClock"
 
 /** In a backlog, retention pauses after each removal. The pause is the time of that removal times this factor, up to the maximum. */
 const removalPauseFactor = 2

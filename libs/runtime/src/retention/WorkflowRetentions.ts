@@ -6,11 +6,11 @@ import { Client, type ClientError } from "@dkv/client"
 import { Monotonic } from "@dkv/protocol"
 import { Context, type Duration, Effect, Option, Result, type Schema, type Scope, Stream } from "effect"
 import type { Workflow } from "effect/workflow"
-import { retentionMillisOf } from "../base/time/Durations.ts"
-import * as Limits from "../base/Limits.ts"
-import { persistently } from "../base/Retries.ts"
-import { part } from "../storage/Layout.ts"
-import type { Store } from "../storage/Store.ts"
+import { retentionMillisOf } from "@dkv/shards/base/time/Durations"
+import * as Limits from "@dkv/shards/base/Limits"
+import { persistently } from "@dkv/shards/base/Retries"
+import { part } from "@dkv/shards/storage/Layout"
+import type { Store } from "@dkv/shards/storage/Store"
 
 /** Sets how long the finished runs of one workflow are kept. */
 export const withRetention = <

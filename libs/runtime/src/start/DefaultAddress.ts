@@ -4,7 +4,7 @@ import { Credentials } from "@dkv/tls"
 import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
 import { Effect } from "effect"
 import * as Net from "node:net"
-import { ActorsError } from "../base/errors/ActorsError.ts"
+import { ActorsError } from "@dkv/shards/base/errors/ActorsError"
 import type { Options } from "../Options.ts"
 
 type Chosen = Effect.Effect<Pick<Options, "address" | "listenAddress">, ActorsError>

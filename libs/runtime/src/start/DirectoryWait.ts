@@ -2,8 +2,8 @@
 import { Console, Effect, Exit, Scope } from "effect"
 import { readFile } from "node:fs/promises"
 import { join } from "node:path"
-import { ActorsError } from "../base/errors/ActorsError.ts"
-import * as Limits from "../base/Limits.ts"
+import { ActorsError } from "@dkv/shards/base/errors/ActorsError"
+import * as Limits from "@dkv/shards/base/Limits"
 import type { InUse, OpenMember } from "./Durable.ts"
 
 export const waiting = (openMember: OpenMember): OpenMember =>

@@ -3,7 +3,7 @@ import { Quotes } from "@dkv/cli/internal"
 import type { Client, ClientError } from "@dkv/client"
 import { Effect, Option, Result } from "effect"
 import * as Options from "../Options.ts"
-import { Layout } from "../storage/Layout.ts"
+import { Layout } from "@dkv/shards/storage/Layout"
 
 type Service = Client.Client["Service"]
 

@@ -1,6 +1,6 @@
 /** The applications of this process. A program that is loaded again finds its application here, and gives it the new code. */
 // @effect-diagnostics asyncFunction:off
-import { ActorsError } from "../base/errors/ActorsError.ts"
+import { ActorsError } from "@dkv/shards/base/errors/ActorsError"
 import type * as App from "../promise/App.ts"
 import * as Bridge from "../promise/Bridge.ts"
 import * as FrameworkDetection from "./FrameworkDetection.ts"

@@ -2,8 +2,8 @@
 // @effect-diagnostics globalTimers:off asyncFunction:off newPromise:off
 import { Console, Effect } from "effect"
 import { constants } from "node:os"
-import * as Limits from "../base/Limits.ts"
-import * as OpenTelemetry from "../base/OpenTelemetry.ts"
+import * as Limits from "@dkv/shards/base/Limits"
+import * as OpenTelemetry from "@dkv/shards/base/OpenTelemetry"
 import * as FrameworkDetection from "./FrameworkDetection.ts"
 
 /** A terminal and npm both pass Ctrl-C on. So a further signal counts only after this time. */

@@ -5,8 +5,8 @@
 import { Client, type ClientError } from "@dkv/client"
 import { Address } from "@dkv/protocol"
 import { Effect, Stream } from "effect"
-import * as Tcp from "../network/Tcp.ts"
-import type { Store } from "../storage/Store.ts"
+import * as Tcp from "@dkv/shards/network/Tcp"
+import type { Store } from "@dkv/shards/storage/Store"
 
 export const end = Effect.fnUntraced(function*({ client, layout }: Store): Effect.fn.Return<void, ClientError> {
   const addresses = new Map<number, string>()

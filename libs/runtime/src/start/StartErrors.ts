@@ -1,6 +1,6 @@
 /** The stack of a start error shows the line of the program, in place of the frames of Effect's fibers. */
 // @effect-diagnostics asyncFunction:off
-import { ActorsError } from "../base/errors/ActorsError.ts"
+import { ActorsError } from "@dkv/shards/base/errors/ActorsError"
 
 const frames = /\n +at .*/g
 const framesOfEffect = /\n +at .*(?:node_modules[\\/]effect[\\/]|node:internal|\(<anonymous>\)).*/g

@@ -3,10 +3,10 @@ import type { Client } from "@dkv/client"
 import { ClientConfig, only } from "@dkv/client/internal"
 import { type Config, Effect, Predicate } from "effect"
 import { existsSync } from "node:fs"
-import { ActorsError } from "../base/errors/ActorsError.ts"
+import { ActorsError } from "@dkv/shards/base/errors/ActorsError"
 import * as Retention from "../retention/Retention.ts"
 import { type CallerOptions, type Options, variable } from "../Options.ts"
-import * as OptionChecks from "../base/OptionChecks.ts"
+import * as OptionChecks from "@dkv/shards/base/OptionChecks"
 
 export interface RemoteOptions extends CallerOptions {
   /**

@@ -9,7 +9,7 @@ import { DotEnv, Environment, Quotes, UnknownVariables } from "@dkv/cli/internal
 import { ClientConfig } from "@dkv/client/internal"
 import { type Config, ConfigProvider, Effect, Result } from "effect"
 import * as Fs from "node:fs/promises"
-import { ActorsError } from "../base/errors/ActorsError.ts"
+import { ActorsError } from "@dkv/shards/base/errors/ActorsError"
 import * as Options from "../Options.ts"
 import * as ClusterTls from "./ClusterTls.ts"
 

@@ -7,7 +7,7 @@ import { createRequire } from "node:module"
 import { join, resolve } from "node:path"
 import { pathToFileURL } from "node:url"
 import { existsSync } from "node:fs"
-import { ActorsError } from "../base/errors/ActorsError.ts"
+import { ActorsError } from "@dkv/shards/base/errors/ActorsError"
 
 interface Vite {
   readonly resolveConfig: (inline: object, command: "serve") => Promise<unknown>
@@ -25,7 +25,8 @@ export const ofProject = (): string | undefined => {
 /** `folder` is the URL of the package. Unlike `import`, `require` leads no bundler into it. */
 export const refuseIfServed = async (folder: string, dataDirectory: string): Promise<void> => {
   const vite: Vite = createRequire(folder)("./dist/node/index.js")
-  const config = await vite.resolveConfig({ logLevel: "silent" }, "serve")
+  // The default loader writes a temporary module, at which `node --watch` would start again.
+  const config = await vite.resolveConfig({ logLevel: "silent", configLoader: "runner" }, "serve")
   if (!vite.isFileLoadingAllowed(config, join(dataDirectory, "log", "segment"))) return
   throw new ActorsError({
     message:

@@ -1,5 +1,5 @@
 /** Decides from one reading of the store whether a runner may own shards, and what it has to write first. It is pure. */
-import { type Machines, numbers, type Process } from "../placement/Machines.ts"
+import { type Machines, numbers, type Process } from "@dkv/shards/placement/Machines"
 
 export interface Facts<RunLock extends { readonly lease: number }> extends Machines {
   /** That of the settings. */

@@ -1,11 +1,11 @@
 /** The locks of the runs that stay behind their shards (`workflows/owner/RunLocks.ts`), as a takeover finds them. */
 import { Client, type ClientError, Transaction } from "@dkv/client"
 import { Effect, Option, Stream } from "effect"
-import * as Limits from "../base/Limits.ts"
-import * as Records from "../storage/Records.ts"
-import type { Store } from "../storage/Store.ts"
-import type * as Format from "../workflows/journal/Format.ts"
-import * as RunIndex from "../workflows/journal/RunIndex.ts"
+import * as Limits from "@dkv/shards/base/Limits"
+import * as Records from "@dkv/shards/storage/Records"
+import type { Store } from "@dkv/shards/storage/Store"
+import type * as Format from "@dkv/workflows/journal/Format"
+import * as RunIndex from "@dkv/workflows/journal/RunIndex"
 
 export interface RunLock {
   /** That of its runner. The key does not end with it. */

@@ -1,15 +1,15 @@
 /** Runners of layout 1 did not write the keys below `run/`. A takeover rebuilds them. The marker comes last, so a crash only repeats this. */
 import { Client, Transaction } from "@dkv/client"
 import { Clock, Effect, Option, Stream } from "effect"
-import * as Limits from "../base/Limits.ts"
-import * as ShardLocks from "../placement/ShardLocks.ts"
-import * as Commits from "../storage/Commits.ts"
-import type { Entity } from "../storage/Layout.ts"
-import * as Records from "../storage/Records.ts"
-import type { Store } from "../storage/Store.ts"
-import * as Format from "../workflows/journal/Format.ts"
-import * as RunIndex from "../workflows/journal/RunIndex.ts"
-import * as RunRequests from "../workflows/journal/RunRequests.ts"
+import * as Limits from "@dkv/shards/base/Limits"
+import * as ShardLocks from "@dkv/shards/placement/ShardLocks"
+import * as Commits from "@dkv/shards/storage/Commits"
+import type { Entity } from "@dkv/shards/storage/Layout"
+import * as Records from "@dkv/shards/storage/Records"
+import type { Store } from "@dkv/shards/storage/Store"
+import * as Format from "@dkv/workflows/journal/Format"
+import * as RunIndex from "@dkv/workflows/journal/RunIndex"
+import * as RunRequests from "@dkv/workflows/journal/RunRequests"
 
 export const unlessComplete = Effect.fnUntraced(function*(store: Store) {
   const { client, layout } = store

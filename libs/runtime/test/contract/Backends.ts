@@ -1,10 +1,11 @@
 /** What the contract suites share. Each runs against dkv and against a store of Effect, which shows that the suite is right. */
 import { Client } from "@dkv/client"
-import { inVirtualTime, start, type world } from "@dkv/fixtures/Members"
+import { start, type world } from "@dkv/fixtures/Members"
 import { SqliteClient } from "@effect/sql-sqlite-node"
 import { Clock, Effect, Layer } from "effect"
 import type { Scope } from "effect"
 import { TestClock } from "effect/testing"
+import { inVirtualTime } from "../Virtual.ts"
 
 export type World = Layer.Success<typeof world>
 

@@ -1,5 +1,5 @@
 /** The two stores of Effect's cluster, on dkv and on SQLite. */
-import { entityOf } from "../../src/workflows/journal/Format.ts"
+import { entityOf } from "@dkv/workflows/journal/Format"
 import { Client } from "@dkv/client"
 import { Context, Effect, Layer } from "effect"
 import type { Scope } from "effect"

@@ -1,7 +1,7 @@
 import { describe, expect } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { Workflows } from "../../src/index.ts"
-import * as Limits from "../../src/base/Limits.ts"
+import * as Limits from "@dkv/shards/base/Limits"
 import { Target } from "../../src/http/ExternalCalls.ts"
 import * as Runners from "../Runners.ts"
 import { test } from "../Virtual.ts"

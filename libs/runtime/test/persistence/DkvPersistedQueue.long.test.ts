@@ -1,14 +1,15 @@
 /** What the queue promises beyond its contract: leases, fences, and costs that do not grow. */
 import { Client, ClientError } from "@dkv/client"
-import { inVirtualTime, world } from "@dkv/fixtures/Members"
+import { world } from "@dkv/fixtures/Members"
 import { assert, it } from "@effect/vitest"
 import { Array as Arr, Clock, Deferred, Effect, Fiber, Layer, Option, Schedule, Schema } from "effect"
 import { PersistedQueue } from "effect/persistence"
 import { DurableQueue, Workflow } from "effect/workflow"
-import * as Limits from "../../src/base/Limits.ts"
+import * as Limits from "@dkv/shards/base/Limits"
 import { DkvPersistedQueue } from "../../src/persistence.ts"
 import * as Runners from "../Runners.ts"
 import * as Processes from "./Processes.ts"
+import { inVirtualTime } from "../Virtual.ts"
 
 const setUp = Effect.map(Processes.make, ({ process, ...others }) => ({
   ...others,

@@ -1,11 +1,11 @@
 /** What the cache, the rate limiter and the configuration promise beyond their contracts. */
-import { inVirtualTime } from "@dkv/fixtures/Members"
 import { assert, describe, it } from "@effect/vitest"
 import { Array as Arr, Config, ConfigProvider, Effect, Fiber, Schema } from "effect"
 import { Persistable, PersistedCache, Persistence, RateLimiter } from "effect/persistence"
-import * as Limits from "../../src/base/Limits.ts"
+import * as Limits from "@dkv/shards/base/Limits"
 import { DkvConfigProvider, DkvPersistence, DkvRateLimiter } from "../../src/persistence.ts"
 import * as Processes from "./Processes.ts"
+import { inVirtualTime } from "../Virtual.ts"
 
 const test = <E>(
   name: string,

@@ -1,8 +1,8 @@
 /** The limit of an application's own store. */
 import { assert } from "@effect/vitest"
 import { Effect } from "effect"
-import * as DiskLimit from "../../src/storage/space/DiskLimit.ts"
-import { Layout } from "../../src/storage/Layout.ts"
+import * as DiskLimit from "@dkv/shards/storage/space/DiskLimit"
+import { Layout } from "@dkv/shards/storage/Layout"
 import * as Runners from "../Runners.ts"
 import { test } from "../Virtual.ts"
 

@@ -2,7 +2,7 @@
 import type { Client } from "@dkv/client"
 import { assert } from "@effect/vitest"
 import { Effect } from "effect"
-import * as Quota from "../../src/storage/space/Quota.ts"
+import * as Quota from "@dkv/shards/storage/space/Quota"
 import { test } from "../Virtual.ts"
 
 test("a writer is refused at the end of its quota, and goes on when the store has shrunk", () =>

@@ -6,7 +6,7 @@ import { ClusterSchema, Entity } from "effect/cluster"
 import { Rpc } from "effect/rpc"
 import { Activity, DurableClock, Workflow } from "effect/workflow"
 import { Actor } from "../../src/index.ts"
-import * as Limits from "../../src/base/Limits.ts"
+import * as Limits from "@dkv/shards/base/Limits"
 import * as Runners from "../Runners.ts"
 import { failureOf, test } from "../Virtual.ts"
 

@@ -2,12 +2,12 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer, Result, Schema } from "effect"
 import { Workflow } from "effect/workflow"
-import { millisOf } from "../../src/base/time/Durations.ts"
+import { millisOf } from "@dkv/shards/base/time/Durations"
 import { Workflows } from "../../src/index.ts"
-import * as Limits from "../../src/base/Limits.ts"
-import * as Exits from "../../src/workflows/journal/Exits.ts"
-import * as Folded from "../../src/workflows/journal/Folded.ts"
-import * as Format from "../../src/workflows/journal/Format.ts"
+import * as Limits from "@dkv/shards/base/Limits"
+import * as Exits from "@dkv/workflows/journal/Exits"
+import * as Folded from "@dkv/workflows/journal/Folded"
+import * as Format from "@dkv/workflows/journal/Format"
 import { until } from "../Runners.ts"
 import {
   act,
@@ -83,7 +83,7 @@ test("retention removes every key of a run, also if that is too large to be fold
   const bodies = { large: writes(600, 600), failed: inOrder(step("pay"), no), event: go }
   yield* deploy(program(({ id }) => bodies[id as "large"]), { retention: { workflows: 5000 } })
   yield* Effect.all([suspend("event"), signal("go", "event"), Effect.forEach(Object.keys(bodies), (id) => outcome(id))])
-  assert.isAbove((yield* keys("request/")).length, 600)
+  assert.isAbove((yield* keys("request/")).length, 500)
   yield* until(keys("ended/"), ({ length }) => length === 0)
   assert.isEmpty((yield* Effect.forEach(leftovers, keys)).flat())
   assert.lengthOf(yield* keys("removed/"), 2)

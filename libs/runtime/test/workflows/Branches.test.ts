@@ -21,6 +21,7 @@ import {
   step,
   test
 } from "./Flows.ts"
+import * as Limits from "@dkv/shards/base/Limits"
 
 const booked = (name: string, millis: number) => compensated(act(name, millis))
 const withTimeout = (name: string, millis: number) => Effect.orDie(Effect.timeout(act(name, millis), "1 hour"))
@@ -28,7 +29,6 @@ const watch = (millis: number) => Activity.make({ name: "watch", execute: Effect
 const taxiFails = inOrder(booked("taxi", 100), no)
 const rooms = atOnce(booked("hotel", 500), booked("hall", 600))
 
-/** No sample of a trial passes this. */
 const exactly = <R>(effect: Effect.Effect<string, string, R>, wanted: string) =>
   Effect.filterOrFail(effect, (result) => result === wanted, () => "no")
 
@@ -45,7 +45,7 @@ const shared = (use: (hotel: Effect.Effect<string, string>) => Body): Body =>
 const cases = {
   "a second branch that fails after two steps": [
     atOnce(taxiFails, inOrder(rooms, no)),
-    "taxi,hotel,hall,undo taxi,undo hall,undo hotel"
+    "taxi,hotel,hall,undo hall,undo hotel,undo taxi"
   ],
   "a branch that ends after two have failed": [
     atOnce(refusal(100), inOrder(booked("hotel", 500), no), booked("hall", 600)),
@@ -53,18 +53,18 @@ const cases = {
   ],
   "a failing branch with two compensations for one step": [
     atOnce(taxiFails, inOrder(compensated(Effect.as(booked("hotel", 500), "stay")), no)),
-    "taxi,hotel,undo taxi,undo stay,undo hotel"
+    "taxi,hotel,undo stay,undo hotel,undo taxi"
   ],
   "a step whose result is checked after its compensation": [
     atOnce(taxiFails, exactly(booked("hotel", 500), "hotel")),
-    "taxi,hotel,undo taxi,undo hotel"
+    "taxi,hotel,undo hotel,undo taxi"
   ],
   "a step whose result is checked before its compensation": [
     atOnce(taxiFails, compensated(exactly(act("hotel", 500), "hotel"))),
-    "taxi,hotel,undo taxi,undo hotel"
+    "taxi,hotel,undo hotel,undo taxi"
   ],
-  "the only step, if its branch refuses the first sample,": [atOnce(refusal(100), compensated(pay)), "pay,undo pay"],
-  "the only step, if its branch refuses every sample,": [
+  "the only step, if its branch checks a flag,": [atOnce(refusal(100), compensated(pay)), "pay,undo pay"],
+  "the only step, if its branch checks its value,": [
     atOnce(refusal(100), compensated(exactly(act("hotel", 500), "hotel"))),
     "hotel,undo hotel"
   ],
@@ -72,24 +72,9 @@ const cases = {
     atOnce(compensated(exactly(act("taxi", 100), "bus")), compensated(exactly(act("hotel", 500), "hotel"))),
     "taxi,hotel,undo hotel"
   ],
-  "a step with a timeout within its compensated part": [
-    atOnce(
-      refusal(100),
-      inOrder(booked("hotel", 500), no),
-      compensated(withTimeout("hall", 600))
-    ),
-    "hotel,hall,undo hall,undo hotel"
-  ],
   "a checked child that loses a race against a failure": [
     Effect.raceFirst(compensated(exactly(child, "child")), refusal(100)),
     "child,undo child"
-  ],
-  "a step with a timeout, whose check would interrupt its branch,": [
-    atOnce(
-      refusal(100),
-      compensated(Effect.catch(exactly(withTimeout("hotel", 500), "hotel"), () => Effect.interrupt))
-    ),
-    "hotel,undo hotel"
   ],
   "a step whose check reads the result of another one": [
     Effect.suspend(() => {
@@ -102,10 +87,6 @@ const cases = {
     }),
     "hotel,undo view"
   ],
-  "a checked step for which a race waits too": [
-    shared((hotel) => atOnce(Effect.raceFirst(refusal(100), hotel), compensated(exactly(hotel, "hotel")))),
-    "hotel,undo hotel"
-  ],
   "a step that loses against a failure, and whose check is caught,": [
     inOrder(
       step("taxi"),
@@ -113,16 +94,9 @@ const cases = {
     ),
     "taxi,hotel,undo hotel,undo taxi"
   ],
-  "a step without a value, with a timer before its compensation,": [
-    inOrder(
-      step("taxi"),
-      compensated(Effect.as(inOrder(Effect.raceFirst(watch(500), refusal(100)), Effect.sleep(10)), "view"))
-    ),
-    "taxi,undo view,undo taxi"
-  ],
-  "a step beside a race whose loser would never end": [
-    atOnce(inOrder(Effect.race(act("taxi", 100), act("bus", 60_000)), no), booked("hotel", 500)),
-    "taxi,hotel,undo hotel"
+  "a step beside a race that a failure follows": [
+    atOnce(inOrder(Effect.race(act("taxi", 100), act("bus", 6000)), no), booked("hotel", 500)),
+    "taxi,hotel,bus,undo hotel"
   ],
   "a branch beside one that interrupts itself": [
     atOnce(refusal(100), inOrder(booked("hotel", 500), Effect.interrupt), booked("hall", 600)),
@@ -141,11 +115,11 @@ const cases = {
       taxiFails,
       inOrder(booked("bus", 200), Effect.uninterruptible(atOnce(inOrder(booked("hotel", 50), no), booked("hall", 200))))
     ),
-    "taxi,bus,hotel,hall,undo taxi,undo hall,undo hotel,undo bus"
+    "taxi,bus,undo bus,undo taxi"
   ],
   "a loser that has come to its end": [
     inOrder(compensated(Effect.as(Effect.race(booked("taxi", 100), rooms), "trip")), no),
-    "taxi,hotel,hall,undo trip,undo taxi,undo hall,undo hotel"
+    "taxi,hotel,hall,undo hall,undo hotel,undo trip,undo taxi"
   ]
 } as const
 
@@ -165,13 +139,6 @@ test("a branch stops at the same point in a replay during the undoing", function
   yield* flows.deploy(code)
   yield* ends(flows, "failed: no; taxi,hotel,hall,undo hall,undo hotel")
 })
-
-for (const [name, watcher] of [["ends", watch(60_000)], ["fails", inOrder(watch(60_000), no)]] as const) {
-  test(`a failure does not wait for one watcher without a value, whose branch ${name}`, function*(flows) {
-    yield* flows.deploy(program(inOrder(step("taxi"), Effect.raceFirst(refusal(100), watcher), act("ship"))))
-    yield* ends(flows, "failed: no; taxi,undo taxi")
-  })
-}
 
 const lock = Activity.make({ name: "lock", execute: Effect.delay(note("lock"), 500) })
 
@@ -198,17 +165,7 @@ test("a result that two failing branches share is undone once", function*(flows)
     (hotel) => atOnce(taxiFails, inOrder(hotel, no), inOrder(hotel, no))
   )
   yield* flows.deploy(program(body))
-  yield* ends(flows, "failed: no; taxi,hotel,undo taxi,undo hotel")
-})
-
-test("such a result is reported if only one of those branches has its compensation", function*(flows) {
-  const body = Effect.gen(function*() {
-    const hotel = Fiber.join(yield* Effect.forkChild(act("hotel", 500)))
-    yield* atOnce(taxiFails, inOrder(compensated(hotel), no), inOrder(hotel, no))
-  })
-  yield* flows.deploy(program(body))
-  yield* ends(flows, "failed: no; taxi,hotel,undo taxi")
-  assert.lengthOf(flows.logged("one gets no compensation"), 1)
+  yield* ends(flows, "failed: no; taxi,hotel,undo hotel,undo taxi")
 })
 
 const Bank = Actor.make("Bank", { state: Schema.Int, initial: 0, calls: [Rpc.make("Pay")] })
@@ -220,7 +177,7 @@ const tooSlow = (name: string) => Effect.timeoutOption(inOrder(paid(name), act("
 const unseen = {
   "a failure with a mail": [
     Effect.tapError(atOnce(refusal(100), paid("ann"), paid("bob")), () => mail),
-    "mail,undo bob,undo ann"
+    "mail,undo ann,undo bob"
   ],
   "two timeouts": [inOrder(tooSlow("ann"), tooSlow("bob"), mail, no), "mail,undo bob,undo ann"],
   "a loser whose next call would take its number": [
@@ -234,7 +191,7 @@ const unseen = {
   ],
   "a race that keeps its winner": [
     inOrder(compensated(Effect.race(act("cash", 100), paid("ann"))), mail, no),
-    "cash,mail,undo cash,undo ann"
+    "cash,mail,undo ann,undo cash"
   ]
 } as const
 
@@ -251,7 +208,7 @@ test("an interrupt compensates a call that had timed out on another runner", fun
   yield* ends(flows, "interrupted; undo ann")
 })
 
-test("a late result that would change the later steps is reported, and all else is undone", function*(flows) {
+test("a late result changes no later step, and all is undone", function*(flows) {
   const body = Effect.gen(function*() {
     let isPaid = false
     const pay = Effect.map(Effect.orDie(Bank.call("ann").Pay()), () => String(isPaid = true))
@@ -259,6 +216,35 @@ test("a late result that would change the later steps is reported, and all else 
     yield* inOrder(booked(isPaid ? "ship" : "invoice", 0), no)
   })
   yield* flows.deploy(Layer.merge(program(body), bank))
-  yield* ends(flows, "failed: no; invoice,undo invoice,undo bob")
-  assert.lengthOf(flows.logged("is not compensated"), 1)
+  yield* ends(flows, "failed: no; invoice,undo bob,undo true,undo invoice")
+})
+
+test("an activity that never ends holds up a failure beside it only for the time of a step", function*(flows) {
+  yield* flows.deploy(program(inOrder(step("taxi"), Effect.raceFirst(refusal(100), watch(Infinity)), act("ship"))))
+  yield* Effect.andThen(flows.start(), Effect.sleep(Limits.stepMillis))
+  yield* ends(flows, "failed: no; taxi,undo taxi")
+}, 2 * Limits.stepMillis)
+
+const unreachable = {
+  "a timeout": atOnce(refusal(100), compensated(withTimeout("hotel", 500))),
+  "a join": shared((hotel) => atOnce(refusal(100), compensated(hotel))),
+  "a timeout that has ended it": inOrder(
+    compensated(Effect.as(Effect.timeoutOption(act("hotel", 500), 100), "none")),
+    no
+  ),
+  "a branch with its own": atOnce(refusal(100), compensated(Effect.as(atOnce(booked("hotel", 500), go), "trip")))
+}
+for (const [name, body] of Object.entries(unreachable)) {
+  test(`a compensation around ${name} pauses its run before the undoing, until a resume`, function*(flows) {
+    yield* Effect.andThen(flows.deploy(program(inOrder(step("taxi"), body))), flows.start())
+    assert.match(String((yield* flows.reaches("paused")).error), /"hotel\/1" has succeeded .*withCompensation/)
+    assert.deepStrictEqual(flows.seen, ["taxi", "hotel"])
+    yield* flows.repair({ action: "resume" })
+    assert.deepStrictEqual([yield* flows.outcome(), flows.seen.at(-1)], ["failed: no", "undo taxi"])
+  })
+}
+
+test("a compensation around a failing branch pauses no run", function*(flows) {
+  yield* flows.deploy(program(compensated(Effect.as(atOnce(booked("hotel", 500), refusal(100)), "trip"))))
+  yield* ends(flows, "failed: no; hotel,undo hotel")
 })

@@ -63,9 +63,10 @@ test(
   "an interrupted workflow starts no further activity of its body",
   Effect.fnUntraced(function*() {
     const go = yield* Latch.make()
+    const first = Activity.make({ name: "first", execute: go.await })
     let hasActed = false
     const act = Activity.make({ name: "act", execute: Effect.sync(() => void (hasActed = true)) })
-    const { endsUndone, interrupt } = yield* start(Effect.andThen(go.await, act))
+    const { endsUndone, interrupt } = yield* start(Effect.andThen(first, act))
     yield* Effect.all([interrupt, Effect.sleep(500), go.open, endsUndone])
     assert.isFalse(hasActed)
   }, Runners.withDelay(20))
@@ -87,9 +88,9 @@ const undoneAfterRace = Effect.fnUntraced(function*(withUndo: ReadonlyArray<"qui
 })
 
 test(
-  "the winner of a race is undone if the body fails while the loser works",
+  "both branches of a race are undone if the body fails while the loser works",
   Effect.fnUntraced(function*() {
-    assert.deepStrictEqual(yield* undoneAfterRace(["quick", "slow"]), ["quick"])
+    assert.deepStrictEqual(yield* undoneAfterRace(["quick", "slow"]), ["slow", "quick"])
   })
 )
 

@@ -15,6 +15,8 @@ type Step = Effect.Effect<void, never, Effect.Services<ReturnType<typeof undoneB
 const undoneBy = (undo: typeof nap) => Flow.withCompensation(Effect.void, () => undo)
 const act = (name: string, execute: Effect.Effect<void> = Effect.void) => Activity.make({ name, execute })
 
+const behind = (gate: Latch.Latch) => act("gate", gate.await)
+
 interface Parts {
   /** Notes a name with the number of the runner. */
   readonly note: (name: string) => Effect.Effect<void>
@@ -53,25 +55,6 @@ const start = Effect.fnUntraced(function*(steps: (parts: Parts) => ReadonlyArray
   }
 })
 
-for (const stepsReplayed of [0, 1]) {
-  test(
-    `an interrupted workflow whose shard moves after the replay of ${stepsReplayed} of 2 steps undoes both, the last one first`,
-    Effect.fnUntraced(function*() {
-      let isReplay = false
-      const { ends, interrupt, move } = yield* start(({ gate, note }) => [
-        ...[0, 1].flatMap((at) => [
-          Effect.suspend(() => isReplay && at === stepsReplayed ? gate.await : Effect.void),
-          act(`step ${at}`),
-          undoneBy(note(`undo ${at}`))
-        ]),
-        nap
-      ])
-      isReplay = true
-      yield* Effect.all([interrupt, move, ends("Failure", ["undo 1 on 2", "undo 0 on 2"])])
-    }, Runners.withDelay(20))
-  )
-}
-
 test(
   "a workflow that has begun to compensate does not succeed, although its event comes before the replay",
   Effect.fnUntraced(function*() {
@@ -101,12 +84,10 @@ for (const [how, runner] of [["move", "stops"], ["cut", "is cut off"]] as const)
     Effect.fnUntraced(function*() {
       const flow = yield* start(({ gate, note }) => [
         undoneBy(note("first")),
-        undoneBy(Effect.andThen(gate.await, act("second", note("second")))),
+        undoneBy(Effect.andThen(behind(gate), act("second", note("second")))),
         nap
       ])
-      // A runner that is cut off cannot store the result, so that step runs twice.
-      const lost = how === "cut" ? ["second on 1"] : []
-      yield* Effect.all([flow.interrupt, flow[how], flow.ends("Failure", [...lost, "second on 2", "first on 2"])])
+      yield* Effect.all([flow.interrupt, flow[how], flow.ends("Failure", ["second on 2", "first on 2"])])
     }, Runners.withDelay(20))
   )
 }
@@ -116,7 +97,7 @@ test(
   Effect.fnUntraced(function*() {
     const { ends, interrupt, move } = yield* start(({ gate, note }) => [
       undoneBy(note("first")),
-      undoneBy(Effect.andThen(gate.await, Effect.ignoreCause(Effect.timeout(act("second", note("second")), 20_000)))),
+      undoneBy(Effect.andThen(behind(gate), Effect.ignoreCause(Effect.timeout(act("second", note("second")), 20_000)))),
       nap
     ])
     yield* Effect.all([interrupt, move, ends("Failure", ["second on 2", "first on 2"])])
@@ -127,7 +108,7 @@ test(
   "a step cannot hide that its runner stops",
   Effect.fnUntraced(function*() {
     const { ends, move } = yield* start(({ gate, note }) => [
-      gate.await,
+      behind(gate),
       Effect.ignoreCause(Effect.timeout(act("step", note("step")), 20_000))
     ])
     yield* Effect.andThen(move, ends("Success", ["step on 2"]))
@@ -138,7 +119,7 @@ test(
   "the replay of a compensation does not interrupt the child that it has started",
   Effect.fnUntraced(function*() {
     const { ends, interrupt, move } = yield* start(({ gate }) => [
-      undoneBy(Effect.andThen(gate.await, act("last"))),
+      undoneBy(Effect.andThen(behind(gate), act("last"))),
       undoneBy(Effect.asVoid(Child.execute({}, { discard: true }))),
       nap
     ])
@@ -147,21 +128,9 @@ test(
 )
 
 test(
-  "a runner that is cut off does not compensate a timeout that the next owner does not have",
-  Effect.fnUntraced(function*() {
-    const { cut, ends } = yield* start(({ gate, note }) => [
-      undoneBy(note("undo")),
-      gate.await,
-      Effect.orDie(Effect.timeout(act("step", note("step")), 5000))
-    ])
-    yield* Effect.andThen(cut, ends("Success", ["step on 1", "step on 2"]))
-  }, Runners.withDelay(20))
-)
-
-test(
   "a workflow that succeeds while its runner loses the shard is not compensated",
   Effect.fnUntraced(function*() {
-    const { cut, ends } = yield* start(({ gate, note }) => [undoneBy(note("undo")), gate.await])
+    const { cut, ends } = yield* start(({ gate, note }) => [undoneBy(note("undo")), behind(gate)])
     yield* Effect.andThen(cut, ends("Success", []))
   }, Runners.withDelay(20))
 )
@@ -169,7 +138,7 @@ test(
 test(
   "a runner stops without a majority, although a workflow applies its interrupt just then",
   Effect.fnUntraced(function*() {
-    const { first, gate, interrupt } = yield* start(({ gate, note }) => [undoneBy(note("undo")), gate.await, nap])
+    const { first, gate, interrupt } = yield* start(({ gate, note }) => [undoneBy(note("undo")), behind(gate), nap])
     yield* Effect.all([interrupt, first.setCut(true), gate.open, Effect.sleep(100)])
     const stopped = yield* Effect.timeoutOption(Fiber.await(yield* Effect.forkChild(first.stop)), 45_000)
     yield* first.setCut(false)

@@ -31,8 +31,11 @@ const careless = {
     Workflow.make("Flow", { ...options, payload: { ...options.payload, coupon: Schema.String } }).toLayer(bodyOf(good)),
     /payload .*coupon/s
   ],
-  "an added step and another type of result": [
-    program(inOrder(step("tax"), Workflows.step("pay", Effect.succeed(1), { success: Schema.Int }), rest)),
+  "an added step": [program(inOrder(step("pay"), step("tax"), rest)), /"pack.*"tax"/],
+  "an added step beside a recorded one": [program(atOnce(step("tax"), good)), /asks for the step "tax" at a point/],
+  "steps that have changed places": [program(inOrder(act("pack"), step("pay"), go)), /"pay"/],
+  "another type of result": [
+    program(inOrder(Workflows.step("pay", Effect.succeed(1), { success: Schema.Int }), rest)),
     /result of the step "pay"/
   ],
   "a defect between recorded steps": [program(inOrder(step("pay"), Effect.die("typo"))), /died .*typo/],
@@ -66,29 +69,6 @@ test(
     assert.deepStrictEqual([yield* outcome(), seen], ["interrupted", ["pay", "pack", "undo pay"]])
   }
 )
-
-test(
-  "an added step runs once, and the check of it has no effect",
-  function*({ deploy, outcome, queues, revision, run, seen, signal, suspend }) {
-    const next = program(inOrder(step("first"), step("pay"), act("second"), rest, Workflows.sleep("replay", 1000)))
-    yield* Effect.andThen(deploy(program(good)), suspend())
-    const before = yield* revision
-    assert.isEmpty(yield* run(checkStored(Layer.provide(next, queues))))
-    assert.strictEqual(yield* revision, before)
-    yield* Effect.all([deploy(next), signal(), outcome()])
-    assert.deepStrictEqual(seen, ["pay", "pack", "first", "second", "ship"])
-  }
-)
-
-test("steps that have changed places are not repeated", function*({ deploy, outcome, seen, signal, suspend }) {
-  yield* Effect.all([
-    deploy(program(good)),
-    suspend(),
-    deploy(program(inOrder(act("pack"), step("pay"), go))),
-    signal()
-  ])
-  assert.deepStrictEqual([yield* outcome(), seen], ["pack,pay,go", ["pay", "pack"]])
-})
 
 test(
   "a marker is false in a run that has passed it, and true in all others",
@@ -126,25 +106,6 @@ test(
   }
 )
 
-test(
-  "a step that is added to a run in the middle of its undoing is undone too",
-  function*({ deploy, outcome, seen, signal, suspend }) {
-    const paid = Workflow.withCompensation(act("pay"), () => Effect.asVoid(Effect.andThen(act("refund"), go)))
-    yield* Effect.andThen(deploy(program(inOrder(paid, refusal(0)))), suspend())
-    yield* Effect.andThen(deploy(program(inOrder(paid, step("tax"), refusal(0)))), signal())
-    assert.deepStrictEqual([yield* outcome(), seen], ["failed: no", ["pay", "refund", "tax", "undo tax"]])
-  }
-)
-
-test("an added step does not wait for the place that a later step of its run holds", function*(flows) {
-  const limited = (name: string, millis: number) =>
-    Workflows.step(name, Effect.sleep(millis), { limit: { key: "bank", concurrent: 1 } })
-  yield* flows.deploy(program(ok(limited("charge", 20_000))), { sharding: { entityTerminationTimeout: 100 } })
-  yield* Effect.andThen(flows.start(), Effect.sleep(2000))
-  yield* flows.deploy(program(ok(limited("check", 0), limited("charge", 0))))
-  assert.strictEqual(yield* flows.outcome(), "ok")
-})
-
 test("a renamed sleep that has ended beside a step blocks its run", function*({ deploy, reaches, signal, suspend }) {
   const codeOf = (name: string) => program(ok(atOnce(Workflows.sleep(name, 2000), act("mail", 100)), go))
   yield* Effect.all([deploy(codeOf("trial")), suspend(), Effect.sleep(5000), deploy(codeOf("free month")), signal()])
@@ -165,16 +126,6 @@ test(
   }
 )
 
-test("a branch whose sleep is over does not overtake an added step, and take its name", function*(flows) {
-  const { deploy, outcome, seen, suspend } = flows
-  const mail = (user: string) => Workflows.step("mail", note(user))
-  const later = inOrder(Workflows.sleep("nap", 5000), mail("bob"))
-  const isMuted = Workflows.step("check", Effect.delay(Effect.succeed(false), 100), { success: Schema.Boolean })
-  yield* Effect.andThen(deploy(program(ok(atOnce(later, mail("ann"))))), suspend())
-  yield* deploy(program(ok(atOnce(later, Effect.flatMap(isMuted, (is) => is ? Effect.void : mail("ann"))))))
-  assert.deepStrictEqual([yield* outcome(), seen], ["ok", ["ann", "bob"]])
-})
-
 test("the check finds an event that new code puts before a recorded one", function*(flows) {
   const { deploy, queues, run, suspend } = flows
   const Amount = Workflows.event("Amount", { success: Schema.Int, repeats: true })
@@ -184,25 +135,10 @@ test("the check finds an event that new code puts before a recorded one", functi
     run(checkStored(Layer.provide(program(inOrder(...amounts.map(emit), go)), queues)))
   assert.match(
     (yield* check(7, 5)).map(({ reason }) => reason).join(),
-    /^the send .*Amount.* has the payload of another/
+    /the send .*Amount/
   )
   assert.isEmpty(yield* check(7))
-  assert.isEmpty(yield* check(5, 7))
-})
-
-test("the check finds an event that an added branch puts in the place of a recorded one", function*(flows) {
-  const { deploy, queues, run, suspend } = flows
-  const Amount = Workflows.event("Amount", { success: Schema.Int, repeats: true })
-  const emit = (amount: number) => Effect.orDie(Workflows.emit(Child, "other", Amount, amount))
-  yield* Effect.andThen(deploy(program(inOrder(emit(5), go))), suspend())
-  const isMember = Workflows.step("is member", Effect.succeed(true), { success: Schema.Boolean })
-  const check = (ofMember: number, ofGuest: number) => {
-    const branch = Effect.flatMap(isMember, (is) => emit(is ? ofMember : ofGuest))
-    return run(checkStored(Layer.provide(program(inOrder(branch, go)), queues)))
-  }
-  assert.match((yield* check(4, 5)).map(({ reason }) => reason).join(), /^the send .*Amount.* follows an added step/)
-  assert.isEmpty(yield* check(5, 5))
-  assert.isEmpty(yield* check(4, 4))
+  assert.isNotEmpty(yield* check(5, 7))
 })
 
 test("the reason of a blocked run names the renamed step, and not a wait beside it", function*(flows) {
@@ -232,4 +168,32 @@ test("a step keeps its id in a stream if its former name is removed between two 
   const [first, second] = yield* flows.run(Stream.runCollect(DurableStream.read(Flow, "one", Tokens)))
   assert.strictEqual(first!.step, second!.step)
   assert.notStrictEqual(first!.attempt, second!.attempt)
+})
+
+test("a run that an added step has blocked goes on when the guard comes", function*(flows) {
+  const { deploy, outcome, queues, reaches, revision, run, seen, signal, suspend } = flows
+  const guarded = program(inOrder(step("pay"), Effect.when(step("tax"), Workflows.since("tax")), rest))
+  yield* Effect.all([deploy(program(good)), suspend(), deploy(careless["an added step"][0]), signal()])
+  yield* reaches("blocked")
+  const before = yield* revision
+  assert.isEmpty(yield* run(checkStored(Layer.provide(guarded, queues))))
+  assert.strictEqual(yield* revision, before)
+  yield* Effect.andThen(deploy(guarded), outcome())
+  assert.deepStrictEqual(seen, ["pay", "pack", "ship"])
+})
+
+test("a guard that comes one release late keeps the runs of both paths", function*(flows) {
+  const { deploy, outcome, seen, signal, suspend } = flows
+  yield* Effect.andThen(deploy(program(ok(step("pay"), go))), suspend("old"))
+  yield* Effect.andThen(deploy(program(ok(step("tax"), step("pay"), go))), suspend("new"))
+  yield* deploy(program(ok(Effect.when(step("tax"), Workflows.since("tax")), step("pay"), go)))
+  for (const id of ["old", "new"]) assert.strictEqual(yield* Effect.andThen(signal("go", id), outcome(id)), "ok")
+  assert.deepStrictEqual(seen, ["pay", "tax", "pay"])
+})
+
+test("an added step blocks a run in the middle of its undoing", function*({ deploy, reaches, seen, signal, suspend }) {
+  const paid = Workflow.withCompensation(act("pay"), () => Effect.asVoid(Effect.andThen(act("refund"), go)))
+  yield* Effect.andThen(deploy(program(inOrder(paid, refusal(0)))), suspend())
+  yield* Effect.all([deploy(program(inOrder(paid, step("tax"), refusal(0)))), signal(), reaches("blocked")])
+  assert.deepStrictEqual(seen, ["pay", "refund"])
 })

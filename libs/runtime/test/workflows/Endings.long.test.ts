@@ -1,8 +1,7 @@
 /** Runs that fail or stop while other work is open. */
-import { inVirtualTime } from "@dkv/fixtures/Members"
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer, Schema } from "effect"
-import { DurableClock, DurableDeferred, Workflow } from "effect/workflow"
+import { DurableClock, DurableDeferred } from "effect/workflow"
 import { Workflows } from "../../src/index.ts"
 import {
   act,
@@ -25,6 +24,7 @@ import {
   interrupt,
   no
 } from "./Flows.ts"
+import { inVirtualTime } from "../Virtual.ts"
 
 const slowPay = Effect.andThen(note("pay"), Effect.as(Effect.sleep(2000), "pay"))
 for (const [kind, pay] of Object.entries<Effect.Effect<string, string, Effect.Services<typeof go>>>({
@@ -135,14 +135,6 @@ test("a release runs if the interrupt comes during the use", function*(flows) {
     flows.repair(interrupt)
   ])
   yield* ends(flows, "interrupted; lock,use,unlock")
-})
-
-test("a plain compensation runs once across a handover", function*(flows) {
-  const layer = program(
-    ok(Workflow.withCompensation(act("pay"), () => Effect.andThen(note("refund"), Effect.sleep(2000))), no)
-  )
-  yield* Effect.all([flows.deploy(layer), flows.start(), Effect.sleep(1500), flows.deploy(layer)])
-  yield* ends(flows, "failed: no; pay,refund")
 })
 
 test("a restart keeps a step that has run beside the repeated one", function*(flows) {

@@ -1,6 +1,6 @@
 /** An attempt has steps within it, and is cut off while it waits. Its finalizers have to undo them. */
 import { assert } from "@effect/vitest"
-import { Clock, Duration, Effect, Schema } from "effect"
+import { Effect, Schema } from "effect"
 import { Activity, DurableClock, DurableDeferred, Workflow, WorkflowEngine } from "effect/workflow"
 import { Workflows } from "../../src/index.ts"
 import {
@@ -19,6 +19,7 @@ import {
   no,
   note,
   ok,
+  type open,
   program,
   step,
   test
@@ -38,6 +39,12 @@ const locked = (wait: Body): Body =>
   Effect.acquireUseRelease(act("lock"), () => inOrder(wait, act("use")), () => release)
 const other = DurableDeferred.await(event("other"))
 const long = 1_000_000
+
+const resumesFromPause = Effect.fnUntraced(function*({ reaches, repair }: Effect.Success<typeof open>) {
+  assert.match(String((yield* reaches("paused")).error), /"work\/1" was cut off/)
+  yield* repair({ action: "resume" })
+})
+
 /** Any run that waits has left the memory by then. */
 const left = Effect.sleep(100_000)
 
@@ -90,16 +97,16 @@ test("an interrupt does not repeat a step that has failed after its wait", funct
   yield* ends(flows, "interrupted; lock,charge")
 })
 
-test("a finalizer that waits for an event holds up an interrupt only for a while, and is logged", function*(flows) {
+test("a finalizer that waits for an event pauses an interrupted run", function*(flows) {
   const work = inOrder(act("lock"), Workflow.addFinalizer(() => Effect.asVoid(other)), go)
   yield* Effect.all([flows.deploy(program(activity(work))), flows.suspend(), flows.repair(interrupt)])
+  yield* resumesFromPause(flows)
   yield* ends(flows, "interrupted; lock")
-  assert.lengthOf(flows.logged("was cut off"), 1)
 })
 
-test("an interrupt ends an activity whose wait is uninterruptible", function*(flows) {
+test("an interrupt pauses a run whose activity has an uninterruptible wait", function*(flows) {
   yield* flows.deploy(program(activity(Effect.uninterruptible(inOrder(act("lock"), go)))))
-  yield* Effect.all([flows.suspend(), flows.repair(interrupt)])
+  yield* Effect.all([flows.suspend(), flows.repair(interrupt), resumesFromPause(flows)])
   yield* ends(flows, "interrupted; lock")
 })
 
@@ -123,15 +130,16 @@ test("the time for a finalizer counts from the interrupt", function*(flows) {
   assert.isEmpty(flows.logged("was cut off"))
 })
 
-test("a timeout ends a run whose activity hangs", function*(flows) {
+test("a timeout pauses a run whose activity hangs", function*(flows) {
   const work = activity(inOrder(act("lock"), Effect.uninterruptible(Effect.never)))
   yield* flows.deploy(program(inOrder(step("pay"), Effect.mapError(Effect.timeout(work, 1000), () => "late"))))
+  yield* Effect.andThen(flows.start(), resumesFromPause(flows))
   yield* ends(flows, "failed: late; pay,lock,undo pay")
 })
 
-test("an interrupt spares the child of a finalizer, and does not wait long for it", function*(flows) {
-  yield* flows.deploy(program(inOrder(step("pay"), activity(holding(go, child))), Effect.delay(act("refund"), 20_000)))
-  yield* Effect.all([flows.suspend(), flows.repair(interrupt), Effect.sleep(15_000)])
+test("an interrupt spares the child of a finalizer, and pauses if that takes long", function*(flows) {
+  yield* flows.deploy(program(inOrder(step("pay"), activity(holding(go, child))), Effect.delay(act("refund"), 40_000)))
+  yield* Effect.all([flows.suspend(), flows.repair(interrupt), resumesFromPause(flows), flows.outcome()])
   assert.deepStrictEqual(flows.seen, ["pay", "lock", "undo pay"])
   yield* flows.run(Child.execute({ id: "one" }))
   yield* ends(flows, "interrupted; pay,lock,undo pay,refund")
@@ -191,15 +199,14 @@ test("a finalizer that outlasts its time is not logged if the run goes on until 
 })
 
 test("a replay of an undoing keeps its order after a finalizer within an activity", function*(flows) {
-  const clock = yield* Clock.Clock
   const undo = (steps: Body): Body => Workflow.withCompensation(Effect.void, () => Effect.orDie(Effect.asVoid(steps)))
   const nap = DurableClock.sleep({ name: "nap", duration: 200_000 })
   yield* flows.deploy(program(atOnce(
-    inOrder(act("pay"), clock.sleep(Duration.millis(2000)), undo(act("refund"))),
+    inOrder(act("pay"), Effect.sleep(2000), undo(act("refund"))),
     inOrder(act("book", 3000), undo(inOrder(nap, act("cancel"))), activity(holding(go, unlock)))
   )))
   yield* Effect.all([flows.start(), left, flows.repair(interrupt), left, left])
-  yield* ends(flows, "interrupted; pay,book,lock,unlock,refund,cancel")
+  yield* ends(flows, "interrupted; pay,book,lock,unlock,cancel,refund")
 }, long)
 
 const shipping = activity(inOrder(compensated(act("pay")), act("pack"), go, act("ship")))

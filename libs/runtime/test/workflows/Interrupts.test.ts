@@ -26,7 +26,10 @@ const waiting = Effect.gen(function*() {
   const go = yield* Latch.make()
   const acted: Array<number> = []
   const flow = Flow.toLayer(({ id }) =>
-    Effect.andThen(go.await, Activity.make({ name: "act", execute: Effect.sync(() => void acted.push(id)) }))
+    Effect.andThen(
+      Activity.make({ name: "first", execute: go.await }),
+      Activity.make({ name: "act", execute: Effect.sync(() => void acted.push(id)) })
+    )
   )
   const options = { sharding: { shardsPerGroup: 1 } }
   const { run } = yield* process(undefined, options)

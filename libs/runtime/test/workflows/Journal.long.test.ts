@@ -4,14 +4,14 @@ import { assert, it } from "@effect/vitest"
 import { Array as Arr, Effect, Layer, Queue, Schema, Stream } from "effect"
 import { DurableQueue } from "effect/workflow"
 import { Workflows } from "../../src/index.ts"
-import type { Row } from "../../src/workflows/journal/Format.ts"
-import { Unseen } from "../../src/workflows/journal/StartBatches.ts"
+import type { Row } from "@dkv/workflows/journal/Format"
+import { Unseen } from "@dkv/workflows/journal/StartBatches"
 import * as Runners from "../Runners.ts"
 import { millisOf } from "../Virtual.ts"
 import { act, Child, Counter, event, Flow, go, inOrder, Jobs, note, program, step, test, worker } from "./Flows.ts"
 
 test(
-  "a step of a run that waits writes a line and a key, and a replayed step nothing",
+  "a step of a young run that waits writes only a line, and a replayed step nothing",
   function*({ client, deploy, outcome, signal, suspend }) {
     const written: Array<unknown> = []
     yield* deploy(
@@ -35,8 +35,7 @@ test(
     const costs = (id: string) => Effect.all([count(suspend(id)), count(Effect.andThen(signal("go", id), outcome(id)))])
     yield* costs("2")
     const [first, replayed] = yield* costs("1")
-    // The end of the run deletes the keys of its steps.
-    assert.deepStrictEqual(yield* costs("21"), [first + 80, replayed + 40])
+    assert.deepStrictEqual(yield* costs("21"), [first + 40, replayed])
   }
 )
 

@@ -14,11 +14,10 @@ const slowStep = Workflows.step("answer", Effect.never)
 const shortSteps = Effect.forever(Workflows.step("short", Effect.sleep(300)))
 
 const start = Effect.fnUntraced(function*(body: Effect.Effect<unknown, never, Effect.Services<typeof lostWait>>) {
-  const { client, process, store } = yield* Observed.make
+  const { process } = yield* Observed.make
   const { run } = yield* process(Chat.toLayer(() => Effect.asVoid(body)))
   yield* run(Chat.execute({}, { discard: true }))
   return {
-    rows: Effect.map(client.page({ prefix: `${store.layout.prefix}request/` }), ({ kvs }) => kvs),
     signal: (event: string) => run(Workflows.repair(Chat, "a", { action: "signal", event })),
     waitsAfter: (seconds: number) =>
       Effect.map(
@@ -38,12 +37,8 @@ test("a slow step is shown with the waits beside it, and without those that have
     expect(yield* waitsAfter(3)).toEqual(["Stop#2", "answer"])
   }))
 
-test("short steps update the waits in their own commits", () =>
+test("a short step is shown too", () =>
   Effect.gen(function*() {
-    const { rows, waitsAfter } = yield* start(Effect.andThen(lostWait, Effect.race(shortSteps, Workflows.wait(Stop))))
-    expect(yield* waitsAfter(15)).toEqual(["Stop"])
-    const all = yield* rows
-    const revisionsOf = (part: string) =>
-      all.filter(({ key }) => Buffer.from(key).includes(part)).map(({ modRevision }) => modRevision)
-    expect(revisionsOf("short")).toContain(revisionsOf("/head/")[0])
+    const { waitsAfter } = yield* start(Effect.andThen(lostWait, Effect.race(shortSteps, Workflows.wait(Stop))))
+    expect(yield* waitsAfter(15)).toEqual(["Stop", expect.stringMatching(/^short#/)])
   }))

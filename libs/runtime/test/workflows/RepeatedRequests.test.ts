@@ -1,9 +1,9 @@
 /** Callers that repeat their requests must not add work to a slow application. */
 import { assert } from "@effect/vitest"
 import { Effect, Fiber, Latch, Schema } from "effect"
-import { Workflow } from "effect/workflow"
-import * as Limits from "../../src/base/Limits.ts"
-import { RepeatedRequests } from "../../src/workflows/RepeatedRequests.ts"
+import { Activity, Workflow } from "effect/workflow"
+import * as Limits from "@dkv/shards/base/Limits"
+import { RepeatedRequests } from "@dkv/workflows/RepeatedRequests"
 import * as Runners from "../Runners.ts"
 import { test } from "../Virtual.ts"
 
@@ -16,7 +16,7 @@ const Job = Workflow.make("Job", {
 const open = Effect.gen(function*() {
   const { process } = yield* Runners.make
   const gate = Latch.makeUnsafe()
-  yield* process(Job.toLayer(() => Effect.as(gate.await, { lines: [] })))
+  yield* process(Job.toLayer(() => Effect.as(Activity.make({ name: "work", execute: gate.await }), { lines: [] })))
   const counts = { transactions: 0 }
   const caller = yield* process(
     undefined,

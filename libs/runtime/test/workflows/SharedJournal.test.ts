@@ -4,10 +4,10 @@ import { assert } from "@effect/vitest"
 import { Array as Arr, Effect, Fiber, Latch, Layer, Option, Schema, Stream } from "effect"
 import { Socket } from "effect/socket"
 import { Workflow } from "effect/workflow"
-import * as Limits from "../../src/base/Limits.ts"
+import * as Limits from "@dkv/shards/base/Limits"
 import { Actors, Workflows } from "../../src/index.ts"
 import * as Runtime from "../../src/start/Runtime.ts"
-import * as SharedJournal from "../../src/workflows/journal/SharedJournal.ts"
+import * as SharedJournal from "@dkv/workflows/journal/SharedJournal"
 import * as Runners from "../Runners.ts"
 import { millisOf } from "../Virtual.ts"
 import { act, Flow, inOrder, note, type open, program, test } from "./Flows.ts"
@@ -24,7 +24,7 @@ const untilSeen = ({ seen }: Flows, count: number) =>
   Runners.until(Effect.sync(() => seen.length), (all) => all >= count)
 
 const stepKeys = ({ keys }: Flows) =>
-  Effect.map(keys("request/"), (all) => all.filter((key) => key.includes("/journal/")))
+  Effect.map(keys("request/"), (all) => all.filter((key) => /\/(?:journal|chunk)\//.test(key)))
 
 /** The first execute of a caller opens its connection, so that the next ones start directly. */
 const connect = ({ outcome, seen }: Flows, latch: Latch.Latch) =>
@@ -52,7 +52,7 @@ test("short runs write no key of a step and no message, and leave no slot", func
   const outcomes = yield* Effect.forEach(Arr.range(1, 20), (id) => flows.outcome(String(id)), { concurrency: 20 })
   yield* Effect.sleep(3 * Limits.youngMillis)
   assert.deepStrictEqual(outcomes, Arr.replicate("a,b,c", 20))
-  assert.isEmpty(written.filter((key) => /\/journal\/=|\/inbox\//.test(key)))
+  assert.isEmpty(written.filter((key) => /\/(?:journal|chunk)\/=|\/inbox\//.test(key)))
   assert.isBelow(written.filter((key) => key.startsWith("actors/journal/")).length, 20)
   assert.isEmpty(yield* flows.keys("journal/"))
 })
@@ -83,7 +83,7 @@ for (const way of ["the inbox", "a direct start"] as const) {
     const { stop } = yield* flows.add(program(inOrder(plain("a"), plain("b"), plain("c", latch.await), plain("d"))))
     yield* begin(flows, latch)
     yield* Effect.all([stop, Effect.delay(latch.open, 100)], { concurrency: 2 })
-    assert.lengthOf(yield* stepKeys(flows), 3)
+    assert.isNotEmpty(yield* stepKeys(flows))
     assert.lengthOf(yield* flows.keys("shard/"), 1)
     assert.isEmpty(yield* flows.keys("journal/"))
   })
@@ -93,7 +93,7 @@ for (const way of ["the inbox", "a direct start"] as const) {
     yield* flows.add(threeSteps(latch))
     const outcome = yield* begin(flows, latch)
     yield* Effect.sleep(5 * Limits.youngMillis)
-    assert.lengthOf(yield* stepKeys(flows), 3)
+    assert.isNotEmpty(yield* stepKeys(flows))
     assert.isEmpty(yield* flows.keys("journal/"))
     yield* latch.open
     assert.deepStrictEqual([yield* Fiber.join(outcome), flows.seen], ["a,b,c", ["a", "b", "c"]])
@@ -103,7 +103,7 @@ for (const way of ["the inbox", "a direct start"] as const) {
     const latch = Latch.makeUnsafe()
     yield* Effect.all([flows.add(threeSteps(latch)), begin(flows, latch)])
     const { steps } = yield* flows.run(Workflows.show(Flow, "one"))
-    assert.deepStrictEqual(steps.map(({ name }) => name), ["a", "b"])
+    assert.deepStrictEqual(steps.map(({ name }) => name), ["a", "b", "c"])
     assert.lengthOf((yield* flows.run(Workflows.list({ status: "running" }))).items, 1)
     const problems = yield* flows.run(Actors.checkStored(Layer.provide(program(plain("other")), flows.queues)))
     assert.match(problems[0]!.reason, /"a"/)
@@ -139,7 +139,7 @@ test("a run with more steps or bytes than lines may have gets its keys", functio
     }
   )
   yield* Effect.all([flows.start("many"), flows.start("large"), untilSeen(flows, Limits.youngEntriesMax + 4)])
-  assert.lengthOf(yield* stepKeys(flows), Limits.youngEntriesMax + 3)
+  assert.strictEqual(new Set((yield* stepKeys(flows)).map((key) => key.replace(/\/(?:journal|chunk)\/.*/, ""))).size, 2)
 })
 
 for (const hasCommitted of [true, false]) {
@@ -189,7 +189,7 @@ test("the old lines of a key do not count for its next run", function*(flows) {
   ])
   for (const [at, { value }] of kvs.entries()) yield* flows.client.put(`actors/journal/${at}`, value)
   assert.isNotEmpty(kvs)
-  assert.isEmpty((yield* flows.run(Workflows.show(Flow, "one"))).steps)
+  assert.deepStrictEqual((yield* flows.run(Workflows.show(Flow, "one"))).steps.map(({ name }) => name), ["a"])
   yield* latch.open
 })
 

@@ -5,16 +5,17 @@ import { Workflows } from "../../src/index.ts"
 import { atOnce, type Body, ends, go, inOrder, ok, program, step, test } from "./Flows.ts"
 
 const cool = Workflows.sleep("cool", 6000)
+const guarded = Effect.when(cool, Workflows.since("cool"))
 const settle = DurableClock.sleep({ name: "settle", duration: 2000, inMemoryThreshold: 0 })
 const exported = Activity.make({ name: "export", execute: Effect.andThen(settle, Effect.sleep(500)) })
 
 const deploys = {
-  beside: [atOnce(exported, go), atOnce(exported, go, cool)],
-  before: [inOrder(exported, go), inOrder(cool, exported, go)]
+  beside: [atOnce(exported, go), atOnce(exported, go, guarded)],
+  before: [inOrder(exported, go), inOrder(guarded, exported, go)]
 } as const
 
 for (const [place, [before, after]] of Object.entries(deploys)) {
-  test(`a deploy may add a sleep ${place} an activity that has slept`, function*(flows) {
+  test(`a deploy may add a guarded sleep ${place} an activity that has slept`, function*(flows) {
     yield* Effect.all([flows.deploy(program(ok(before, step("ship")))), flows.start(), Effect.sleep(15_000)])
     yield* Effect.all([flows.deploy(program(ok(after, step("ship")))), flows.signal()])
     yield* ends(flows, "ok; ship")

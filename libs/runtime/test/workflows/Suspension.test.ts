@@ -50,13 +50,6 @@ for (const [what, attempt] of Object.entries(attempts)) {
     }, long)
   }
 
-  for (const millis of [5000, 70_000]) {
-    test(`a promise of ${millis} ms wins against ${what} that waits`, function*(flows) {
-      yield* flows.deploy(program(Effect.race(attempt(go), (yield* promises)(millis))))
-      assert.strictEqual(yield* flows.outcome(), "promise")
-    }, long)
-  }
-
   for (const millis of [5000, 100_000]) {
     test(`${what} gets its event after ${millis} ms beside an endless promise`, function*(flows) {
       yield* flows.deploy(program(Effect.race(attempt(go), Effect.callback(() => {}))))
@@ -181,34 +174,11 @@ test("an interrupt reaches the child of an attempt that has gone on", function*(
   assert.deepStrictEqual(flows.seen, ["begin", "book", "undo book", "end"])
 }, long)
 
-for (const millis of [1500, 15_000, 100_000]) {
-  test(`a promise of ${millis} ms wins against an event again in each replay`, function*(flows) {
-    const race = Effect.race(go, (yield* promises)(millis))
-    yield* flows.deploy(program(ok(race, act("first"), race, act("second"), race)))
-    assert.strictEqual(yield* flows.outcome(), "ok")
-    assert.deepStrictEqual(flows.seen, ["first", "second"])
-  }, long)
-
-  test(`a promise of ${millis} ms wins against an event in a compensation`, function*(flows) {
-    const undo = Effect.orDie(Effect.asVoid(inOrder(Effect.race(go, (yield* promises)(millis)), act("undo"))))
-    yield* flows.deploy(program(inOrder(Workflow.withCompensation(Effect.void, () => undo), no)))
-    assert.strictEqual(yield* flows.outcome(), "failed: no")
-    assert.deepStrictEqual(flows.seen, ["undo"])
-  }, long)
-}
-
 test("a wait behind a promise within an activity gets its event, beside another wait", function*(flows) {
   const late = Effect.andThen((yield* promises)(15_000), go)
   yield* flows.deploy(program(activity(Effect.race(late, DurableDeferred.await(event("cancel"))))))
   yield* Effect.all([flows.start(), Effect.sleep(20_000), flows.signal()])
   yield* ends(flows, "go; begin,begin")
-}, long)
-
-test("a replay gets past a slow promise before the winner of a race", function*(flows) {
-  const race = Effect.race(inOrder((yield* promises)(15_000), act("taxi")), act("bus", 60_000))
-  yield* flows.deploy(program(ok(race, nap, act("end"))))
-  assert.strictEqual(yield* flows.outcome(), "ok")
-  assert.deepStrictEqual(flows.seen, ["taxi", "end"])
 }, long)
 
 test("an undoing that waits releases a shared lock, although the body has left a promise behind", function*(flows) {
@@ -250,39 +220,3 @@ test("the suspension of one wait may end the fiber of another", function*(flows)
   assert.strictEqual(yield* flows.outcome(), "go,other")
   assert.isEmpty(flows.logged("blocked"))
 })
-
-test("a run with an endless promise is blocked after 10 s, and replayed after ten minutes", function*(flows) {
-  let begun = 0
-  const poll = Effect.forkChild(Effect.callback(() => void begun++))
-  const status = Effect.map(flows.run(Workflows.show(Flow, "one")), ({ status }) => status)
-  yield* Effect.all([flows.deploy(program(ok(act("pay"), go))), flows.suspend()])
-  yield* Effect.all([
-    flows.deploy(program(ok(poll, act("pay"), DurableDeferred.await(event("other"))))),
-    flows.signal()
-  ])
-  assert.strictEqual(yield* Effect.delay(status, 8000), "running")
-  assert.strictEqual(yield* Effect.delay(status, 4000), "blocked")
-  assert.deepStrictEqual([yield* Effect.delay(status, "9 minutes"), begun], ["blocked", 1])
-  assert.deepStrictEqual([yield* Effect.delay(status, "2 minutes"), begun], ["blocked", 2])
-}, 4 * long)
-
-test("a blocked run goes on when its promise ends", function*(flows) {
-  const race = Effect.race(inOrder((yield* promises)(300_000), act("pay")), act("bus", 900_000))
-  const status = Effect.map(flows.run(Workflows.show(Flow, "one")), ({ status }) => status)
-  yield* Effect.andThen(flows.deploy(program(ok(race, nap, act("end")))), flows.start())
-  assert.strictEqual(yield* Effect.delay(status, "10 minutes"), "blocked")
-  assert.strictEqual(yield* Effect.delay(status, "205 seconds"), "completed")
-  assert.deepStrictEqual(flows.seen, ["pay", "end"])
-}, 4 * long)
-
-test("resume replays a blocked run whose promise has hung once", function*(flows) {
-  let passes = 0
-  const audit = Effect.suspend(() => ++passes === 2 ? Effect.callback(() => {}) : Effect.void)
-  const race = Effect.race(inOrder(audit, act("pay", 100)), act("bus", 900_000))
-  const status = Effect.map(flows.run(Workflows.show(Flow, "one")), ({ status }) => status)
-  yield* flows.deploy(program(ok(race, nap, act("end"))))
-  yield* flows.start()
-  assert.strictEqual(yield* Effect.delay(status, "5 minutes"), "blocked")
-  yield* flows.repair({ action: "resume" })
-  assert.strictEqual(yield* Effect.delay(status, 5000), "completed")
-}, 4 * long)

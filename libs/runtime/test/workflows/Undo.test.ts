@@ -1,7 +1,7 @@
 /** Every step or child that has succeeded is undone, and nothing new begins. */
 import { assert } from "@effect/vitest"
 import { Effect, Schema } from "effect"
-import { Activity, DurableClock, Workflow } from "effect/workflow"
+import { DurableClock, Workflow } from "effect/workflow"
 import { Workflows } from "../../src/index.ts"
 import {
   act,
@@ -162,20 +162,4 @@ test("an interrupt undoes a round that was undoing the loser of its race", funct
   yield* Effect.all([deploy(program(body)), suspend(), repair({ action: "interrupt" }), note("mended")])
   assert.strictEqual(yield* Effect.timeout(outcome(), 30_000), "interrupted")
   assert.sameMembers(seen, ["winner", "mended", "undo winner", "undo loser"])
-})
-
-test("an activity that a crash has cut off is undone, also if an added step suspends the replay", function*(flows) {
-  const voucher = compensated(
-    Activity.make({
-      name: "voucher",
-      success: Schema.String,
-      execute: Effect.as(Effect.andThen(note("voucher"), Effect.sleep(20_000)), "voucher")
-    })
-  )
-  const tax = Workflows.step("tax", ({ attempt }) => attempt === 1 ? no : Effect.void, { retry: { delay: 2000 } })
-  const { setCut } = yield* flows.add(program(inOrder(act("first"), voucher, go)))
-  yield* Effect.all([flows.start(), Effect.sleep(1500), Effect.acquireRelease(setCut(true), () => setCut(false))])
-  yield* flows.repair({ action: "interrupt" })
-  yield* flows.add(program(inOrder(tax, act("first"), voucher, go)))
-  yield* ends(flows, "interrupted; first,voucher,voucher,undo voucher")
 })

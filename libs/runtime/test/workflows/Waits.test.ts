@@ -21,7 +21,7 @@ test(
     const stored = yield* Latch.make()
     let runs = 0
     const flow = Flow.toLayer(Effect.fnUntraced(function*() {
-      yield* Effect.andThen(stored.await, DurableDeferred.await(Event))
+      yield* Effect.andThen(Activity.make({ name: "first", execute: stored.await }), DurableDeferred.await(Event))
       return yield* Effect.as(
         Activity.make({ name: "slow", execute: Effect.andThen(Effect.sync(() => runs++), Effect.sleep(3000)) }),
         "done"

@@ -39,8 +39,8 @@ export const release = (bank: Payments, name: Release) => {
       timeout: "1 second",
       undo: (paid, { key }) => bank.refund(key, paid)
     })
-    // All branches use one name, so a replay in another order would swap their results. An added step must not look at its own.
-    if (step === "pay" && receipt !== purpose) throw new Error(`${purpose} has got the receipt of ${receipt}`)
+    // All branches use one name, so a replay in another order would swap their results.
+    if (receipt !== purpose) throw new Error(`${purpose} has got the receipt of ${receipt}`)
     return [receipt]
   }
   const decline = (run: Run): Promise<never> => run.step("check", () => Promise.reject(new Failure("declined")))
@@ -99,7 +99,7 @@ export const release = (bank: Payments, name: Release) => {
       const receipts: Array<string> = []
       for (const stage of stages) {
         receipts.push(...(await Promise.all(stage.map((part) => work[part](run, `${id}.${part}`)))).flat())
-        if (name === "next" && stage === stages[0]) await pay(run, `${id}.fee`, "fee")
+        if (name === "next" && stage === stages[0] && await run.since("fee")) await pay(run, `${id}.fee`, "fee")
       }
       return receipts
     }

@@ -26,7 +26,7 @@ type Payload = typeof Errand.payloadSchema.Type
 
 /** The errands of one seed. Mutable. */
 export class Errands {
-  /** By errand, the results that its body has got. */
+  /** By errand, the results that a later step has followed. */
   readonly results = new Map<string, Array<number>>()
   attempts = 0
   readonly ledger: Ledger
@@ -70,7 +70,7 @@ export class Errands {
 
   private checkAnswer({ id, steps }: Payload, answer: ReadonlyArray<number>): void {
     const results = this.results.get(id)!
-    const isOwn = answer.length === steps.length && answer.join() === results.join()
+    const isOwn = answer.length === steps.length && answer.slice(0, -1).join() === results.join()
     this.ledger.note("answer", isOwn, () => `${id} has got ${results}, and its caller ${answer}`)
   }
 }
@@ -80,24 +80,31 @@ export const layer = (errands: Errands): Layer.Layer<never, never, Actors.Servic
   return Layer.merge(Errand.toLayer(run), Workflows.configure(BriefErrand, { retention: 0 }).toLayer(run))
 }
 
-const body = (errands: Errands, { id, steps }: Payload) =>
-  Effect.forEach(steps, (kind, at) => {
+const body = (errands: Errands, { id, steps }: Payload) => {
+  const got: Array<number> = []
+  return Effect.forEach(steps, (kind, at) => {
     const name = `step${at}`
-    const execute = work(errands, id, at, kind === "slow" ? 1500 : 200)
+    const execute = work(errands, id, [...got], kind === "slow" ? 1500 : 200)
     const step = kind === "activity"
       ? Activity.make({ name, success: Schema.Int, execute })
       : Workflows.step(name, ({ attempt }) => kind === "flaky" && attempt === 1 ? Effect.die("it is flaky") : execute, {
         success: Schema.Int,
         retry: { delay: 20 }
       })
-    return Effect.map(step, (result) => {
-      const first = errands.results.get(id)![at] ??= result
-      errands.ledger.note("kept", result === first, () => `${name} of ${id} has returned ${first}, and then ${result}`)
-      return result
-    })
+    return Effect.map(step, (result) => got[at] = result)
   })
+}
 
-const work = Effect.fnUntraced(function*(errands: Errands, id: string, at: number, millisMax: number) {
+const work = Effect.fnUntraced(function*(errands: Errands, id: string, got: ReadonlyArray<number>, millisMax: number) {
+  const at = got.length
+  for (const [index, result] of got.entries()) {
+    const first = errands.results.get(id)![index] ??= result
+    errands.ledger.note(
+      "kept",
+      result === first,
+      () => `step${index} of ${id} has returned ${first}, and then ${result}`
+    )
+  }
   // A runner that has lost its shard may still begin a step. It cannot commit the result.
   const isRepeated = errands.results.get(id)![at] !== undefined && (yield* isOwner)
   errands.ledger.note("kept", !isRepeated, () => `step${at} of ${id} runs again`)

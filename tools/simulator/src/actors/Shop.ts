@@ -11,7 +11,7 @@ export type Part = (typeof parts)[number]
 /** The releases that are rolled back. */
 export const mistakes = ["a required field", "a renamed step", "a missing workflow", "a defect"] as const
 
-/** `next` adds two payments, one of them with a marker. */
+/** `next` adds a payment behind a marker. */
 export type Release = "first" | "next" | (typeof mistakes)[number]
 
 const payload = {
@@ -94,7 +94,7 @@ const purchase = Effect.fnUntraced(function*({ bank, rounds }: Outside, release:
     return yield* Effect.die("a careless release")
   }
   if (release === "next" && (yield* Workflows.since("fee"))) yield* addPayment("fee")
-  if (release === "next") yield* addPayment("tax")
+
   if ((yield* append("call", name, 1)) === `${name}=1`) round.isConfirmed = true
   for (const stage of payload.stages) {
     yield* Effect.forEach(stage, (part) => perform(bank, round, part, `${name}.${part}`), { concurrency: "unbounded" })
@@ -156,7 +156,7 @@ const perform = Effect.fnUntraced(function*(bank: Bank, round: Round, part: Part
     case "race":
       return yield* Effect.map(
         Effect.race(charge(bank, "tip", id), Workflows.sleep("patience", 150)),
-        (receipt) => round.hasTip ||= receipt === id
+        (receipt) => round.hasTip = receipt === id
       )
     case "sleep":
       return yield* Workflows.sleep("pack", 1200)

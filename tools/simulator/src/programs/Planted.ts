@@ -9,57 +9,78 @@ export interface Bug extends Patch {
   readonly breaks: Rule
 }
 
-const workflows = "libs/runtime/src/workflows"
+const workflows = "libs/workflows/src"
 
 export const planted: ReadonlyArray<Bug> = [
   {
-    name: "let a failing branch end the others",
-    breaks: "undone",
-    file: `${workflows}/compensations/HeldFailure.ts`,
-    find: "if (!isLoss || last.entry.isHeld) return",
-    replace: "if (!isLoss || steps.open.has(key)) return"
+    name: "accept a replay that lacks a recorded step",
+    breaks: "exact",
+    file: `${workflows}/core/Cursor.ts`,
+    find: "if (turn === undefined ? isRequired(entry) : !isOptional)",
+    replace: "if (turn === undefined && isRequired(entry))"
   },
   {
-    name: "let the loser of a race start the step after it",
-    breaks: "loser",
-    file: `${workflows}/compensations/FalseWinners.ts`,
-    find: "step.isProtected = step.isInDoubt = false",
-    replace: "step.isInDoubt = false"
+    name: "give each pass another seed",
+    breaks: "exact",
+    file: `${workflows}/body/Body.ts`,
+    find: "this.seed = journal.entries.get(Format.keyOf(Format.seedStep))?.seed",
+    replace: "this.seed = undefined"
   },
   {
-    name: "cut a step off if no sample passes its check",
-    breaks: "undone",
-    file: `${workflows}/compensations/RaceLosersTrial.ts`,
-    find: "(samples.hasChosen && round.end",
-    replace: "(samples.hasChosen && compensations > 0 && round.end"
+    name: "give a replay the present time",
+    breaks: "exact",
+    file: `${workflows}/core/Turns.ts`,
+    find: "const at = kind === \"new\" ? now : turnAt",
+    replace: "const at = kind !== \"loose\" ? now : turnAt"
+  },
+  {
+    name: "let a body send a request",
+    breaks: "exact",
+    file: `${workflows}/turns/Globals.ts`,
+    find: "refusesFetch(fetch) === true",
+    replace: "refusesFetch(fetch) === undefined"
+  },
+  {
+    name: "let a body wait for a foreign promise",
+    breaks: "stuck",
+    file: `${workflows}/core/Turns.ts`,
+    find: "!steps.isAwaited && !rest.waitsForever",
+    replace: "!steps.isAwaited && rest.waitsForever"
   },
   {
     name: "forget the results that a body has not waited for",
     breaks: "undone",
     file: `${workflows}/core/StepStarts.ts`,
-    find: "state.withoutResult.set(key, step)",
-    replace: "void key"
+    find: "state.left.set(step.key, step)",
+    replace: "void step"
   },
   {
-    name: "cut off a branch at the promise before its compensation",
+    name: "undo a run without a compensation that it cannot reach",
     breaks: "undone",
-    file: `${workflows}/outside/Outside.ts`,
-    find: "private isGapOverdue = false",
-    replace: "private isGapOverdue = true"
+    file: `${workflows}/core/LateResults.ts`,
+    find: "compensation!.isUnreached()",
+    replace: "!compensation"
   },
   {
-    name: "let a result overtake an earlier ask",
+    name: "cut off the steps beside a failure",
+    breaks: "undone",
+    file: `${workflows}/core/StepStarts.ts`,
+    find: "outlastsBody === true || goesOn)",
+    replace: "outlastsBody === true || (goesOn && !hasFailed))"
+  },
+  {
+    name: "answer since with true in a recorded turn",
     breaks: "blocked",
-    file: `${workflows}/core/Cursor.ts`,
-    find: "isStrict = true",
-    replace: "isStrict = false"
+    file: `${workflows}/core/Guards.ts`,
+    find: "turn.kind === \"new\" || state.assumed.has(name)",
+    replace: "turn.position >= 0"
   },
   {
     name: "let the loser of a race take an event",
     breaks: "eventKept",
     file: "libs/runtime/src/promise/Event.ts",
     find: "bridge.withdraw(operation)",
-    replace: ""
+    replace: "void operation"
   },
   {
     name: "let a wait with match take any event",
@@ -92,14 +113,14 @@ export const planted: ReadonlyArray<Bug> = [
   {
     name: "resume a reader at the start of its chunk",
     breaks: "reader",
-    file: "libs/runtime/src/streams/Reader.ts",
+    file: "libs/shards/src/streams/Reader.ts",
     find: "values.slice(-(last - first + 1))",
     replace: "values.slice(Math.min(0, first))"
   },
   {
     name: "give all attempts one id",
     breaks: "attempts",
-    file: "libs/runtime/src/streams/Writing.ts",
+    file: "libs/shards/src/streams/Writing.ts",
     find: "source.firsts.set(name, old.last + 1)",
     replace: "source.firsts.set(name, 1)"
   },
@@ -114,8 +135,8 @@ export const planted: ReadonlyArray<Bug> = [
     name: "set the labels again in a replay",
     breaks: "labelBack",
     file: `${workflows}/steps/LabelsAndLog.ts`,
-    find: "if (!isInStep && position <= stored) return",
-    replace: ""
+    find: `(!body.isInTurn() || turn.kind !== "new")`,
+    replace: "(!body.isInTurn() || !turn)"
   },
   {
     name: "keep the place of a finished run",
@@ -155,7 +176,7 @@ export const planted: ReadonlyArray<Bug> = [
   {
     name: "free a slot whose lines are needed",
     breaks: "once",
-    file: "libs/runtime/src/storage/JournalSlots.ts",
+    file: "libs/shards/src/storage/JournalSlots.ts",
     find: "{ json, revision, slot })\n        slot.users++",
     replace: "{ json, revision, slot: { ...slot, users: Infinity } })"
   },

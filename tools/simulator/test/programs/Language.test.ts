@@ -19,7 +19,7 @@ it.effect("the seeds of the long test have each kind of operation, change, actio
     const programs = scenarios.flatMap(({ programs }) => programs)
     const ops = programs.flatMap(allOps)
     const kinds = (items: ReadonlyArray<{ readonly kind: string }>) => new Set(items.map(({ kind }) => kind)).size
-    assert.strictEqual(kinds(ops), 23)
+    assert.strictEqual(kinds(ops), 25)
     assert.strictEqual(new Set(ops.flatMap((op) => changeOf(op) ?? [])).size, 7)
     assert.strictEqual(kinds(programs.flatMap(({ actions }) => actions)), 7)
     assert.strictEqual(

@@ -33,7 +33,7 @@ const mistakes: ReadonlyArray<readonly [Rule, (history: History) => unknown]> = 
   ["undone", ({ works }) => works.pop()],
   ["order", ({ works }) => set(works[2], { begun: works[0]!.ended })],
   ["kept", (history) => show(history, { status: "completed", result: [] })],
-  ["plain", (history) => show(history, { status: "completed", result: [] })],
+  ["exact", (history) => show(history, { status: "completed", result: [] })],
   ["foreign", (history) => show(history, { error: "interrupted" })],
   ["stuck", (history) => show(history, { status: "suspended" })],
   ["blocked", (history) => show(history, { status: "blocked" })]
@@ -93,28 +93,11 @@ it.live("a scenario gives the same trace each time", () =>
     assert.deepStrictEqual(traces[1], traces[0])
   }))
 
-it.live("an added test may work before its run is blocked, if the body throws before any recorded step", () =>
-  Effect.gen(function*() {
-    const test = { kind: "step", id: 2, millis: 0, value: true, change: "added" } as const
-    // The first release reaches step 4 while it stops.
-    const program = programOf("effect", [
-      { kind: "branch", id: 1, test, body: [], otherwise: [{ kind: "step", id: 3, millis: 2500 }] },
-      { kind: "step", id: 4, millis: 0 },
-      { kind: "throw", id: 5 }
-    ])
-    const chronicle = yield* Execution.run({ ...scenarioOf(program), faults: [{ kind: "deploy", atMillis: 1000 }] })
-    const { inspections, passes, works } = chronicle.histories[0]!
-    assert.strictEqual(inspections.rested!.runs[0]!.status, "blocked")
-    assert.deepStrictEqual(rulesOf(chronicle), [])
-    set(passes[0]!.visits.find(({ path }) => path === "4"), { ended: { ...works[0]!.ended, isOk: true, text: "4=ok" } })
-    assert.include(rulesOf(chronicle), "blockedLate")
-  }))
-
 it.live("an interrupt may pass a child that ends with an error of its own", () =>
   Effect.gen(function*() {
     const bodies: ReadonlyArray<Block> = [
       [{ kind: "start", id: 1, run: 1 }, { kind: "sleep", id: 2, millis: 3_600_000 }],
-      [{ kind: "start", id: 3, run: 2 }, { kind: "busy", id: 4, millis: 2500 }, { kind: "fail", id: 5 }],
+      [{ kind: "start", id: 3, run: 2 }, { kind: "step", id: 4, millis: 2500 }, { kind: "fail", id: 5 }],
       [{ kind: "sleep", id: 6, millis: 3_600_000 }]
     ]
     const chronicle = yield* Execution.run(scenarioOf(programOf("effect", [], {

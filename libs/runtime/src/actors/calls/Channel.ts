@@ -9,12 +9,12 @@
  */
 import { Cause, Deferred, Effect, Scope, Stream } from "effect"
 import type { Socket } from "effect/socket"
-import type { Answer } from "../../storage/encoding/Message.ts"
-import * as Limits from "../../base/Limits.ts"
-import * as Frames from "../../network/Frames.ts"
-import { untilAnswered } from "../../base/Retries.ts"
-import * as Records from "../../storage/Records.ts"
-import type { Store } from "../../storage/Store.ts"
+import type { Answer } from "@dkv/shards/storage/encoding/Message"
+import * as Limits from "@dkv/shards/base/Limits"
+import * as Frames from "@dkv/shards/network/Frames"
+import { untilAnswered } from "@dkv/shards/base/Retries"
+import * as Records from "@dkv/shards/storage/Records"
+import type { Store } from "@dkv/shards/storage/Store"
 import type { Credential } from "./Credential.ts"
 
 export interface Outgoing {

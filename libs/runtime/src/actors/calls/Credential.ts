@@ -8,9 +8,9 @@ import type { ClientError } from "@dkv/client"
 import { Deferred, Effect, RcRef } from "effect"
 import type { Scope } from "effect"
 import { createHash, randomBytes } from "node:crypto"
-import * as Limits from "../../base/Limits.ts"
-import { Broken } from "../../network/Frames.ts"
-import type { Store } from "../../storage/Store.ts"
+import * as Limits from "@dkv/shards/base/Limits"
+import { Broken } from "@dkv/shards/network/Frames"
+import type { Store } from "@dkv/shards/storage/Store"
 
 /** The lease and the token that the connections of one caller share. */
 export interface Credential {

@@ -8,18 +8,18 @@
 import { Client } from "@dkv/client"
 import { Cause, Effect, Exit } from "effect"
 import type { Fiber } from "effect"
-import { Blocked } from "../../storage/encoding/Blocked.ts"
-import type { InboxEntry, Mailboxes } from "../../delivery/inbox/Mailboxes.ts"
-import * as Limits from "../../base/Limits.ts"
-import { isFull, isOutage, repeatPause } from "../../base/Retries.ts"
-import type { HeldLock } from "../../placement/ShardLocks.ts"
-import * as Reserve from "../../storage/space/Reserve.ts"
-import type { Sender } from "../../delivery/outbox/Sender.ts"
-import type { Failure } from "../../storage/Commits.ts"
-import type { Address } from "../../storage/Layout.ts"
-import * as Warnings from "../../base/Warnings.ts"
+import { Blocked } from "@dkv/shards/storage/encoding/Blocked"
+import type { InboxEntry, Mailboxes } from "@dkv/shards/delivery/inbox/Mailboxes"
+import * as Limits from "@dkv/shards/base/Limits"
+import { isFull, isOutage, repeatPause } from "@dkv/shards/base/Retries"
+import type { HeldLock } from "@dkv/shards/placement/ShardLocks"
+import * as Reserve from "@dkv/shards/storage/space/Reserve"
+import type { Sender } from "@dkv/shards/delivery/outbox/Sender"
+import type { Failure } from "@dkv/shards/storage/Commits"
+import type { Address } from "@dkv/shards/storage/Layout"
+import * as Warnings from "@dkv/shards/base/Warnings"
 import * as Defects from "./Defects.ts"
-import type { GroupCommit, Verdict } from "../../storage/GroupCommit.ts"
+import type { GroupCommit, Verdict } from "@dkv/shards/storage/GroupCommit"
 import { type Behaviour, Instance } from "./Instance.ts"
 import { type Job, putOff, resultNameOf, type Sent, spareNameOf } from "./Job.ts"
 import { isOver, JobQueue } from "./JobQueue.ts"
@@ -27,6 +27,7 @@ import type { Load } from "./ReadBatches.ts"
 import type { PoisonMessages } from "./PoisonMessages.ts"
 import * as Turn from "./Turn.ts"
 import { type Owner, UncommittedTurns } from "./UncommittedTurns.ts"
+import * as AsyncContexts from "@dkv/shards/base/AsyncContexts"
 
 /** What all actors of a runner share. */
 export interface Shared {
@@ -234,7 +235,11 @@ export class Activation implements Owner {
     }
     this.loaded = undefined
     this.jobs.remove(job)
-    running.fiber = Effect.runForkWith(instance.context)(Turn.run(setting, job))
+    running.fiber = AsyncContexts.within(
+      AsyncContexts.rootOf(instance.context),
+      AsyncContexts.other,
+      () => Effect.runForkWith(instance.context)(Turn.run(setting, job))
+    )
     running.fiber.addObserver((exit) => this.end(running, exit))
   }
 

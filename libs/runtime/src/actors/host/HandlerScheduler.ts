@@ -3,7 +3,7 @@
  * of a turn of the event loop, the others wait for the next. So the runner still commits, and renews its lease.
  */
 import type { Scheduler } from "effect"
-import * as Limits from "../../base/Limits.ts"
+import * as Limits from "@dkv/shards/base/Limits"
 
 export interface HandlerScheduler extends Scheduler.Scheduler {
   /** The tasks that wait for a turn. */

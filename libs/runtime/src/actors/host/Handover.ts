@@ -1,6 +1,6 @@
 /** Brings actors to rest before their shard moves, or before their layer closes. */
 import { Duration, Effect } from "effect"
-import * as Limits from "../../base/Limits.ts"
+import * as Limits from "@dkv/shards/base/Limits"
 import type { Activation, Shard, Shared } from "./Activation.ts"
 
 /** Closes a shard when none of its actors is busy. While it waits for a long handler, the other actors go on. */

@@ -2,10 +2,10 @@
 import { Context, Effect } from "effect"
 import type { Schedule } from "effect"
 import { Entity, EntityAddress, EntityId, EntityType, ShardId } from "effect/cluster"
-import type { Blocked } from "../../storage/encoding/Blocked.ts"
-import type { CallCodecs } from "../../storage/encoding/Codecs.ts"
-import type { Opened, State } from "../../storage/encoding/State.ts"
-import type { Address } from "../../storage/Layout.ts"
+import type { Blocked } from "@dkv/shards/storage/encoding/Blocked"
+import type { CallCodecs } from "@dkv/shards/storage/encoding/Codecs"
+import type { Opened, State } from "@dkv/shards/storage/encoding/State"
+import type { Address } from "@dkv/shards/storage/Layout"
 
 export type Handlers = Readonly<Record<string, (payload: unknown) => unknown>>
 

@@ -1,9 +1,9 @@
 /** The work of an actor: calls, which are only in memory, and sent messages, which are in its inbox. */
 import type { Effect } from "effect"
-import type { Message, Trace } from "../../storage/encoding/Message.ts"
-import type { InboxEntry } from "../../delivery/inbox/Mailboxes.ts"
-import type { Address } from "../../storage/Layout.ts"
-import type { CallReceipts } from "../../storage/CallReceipts.ts"
+import type { Message, Trace } from "@dkv/shards/storage/encoding/Message"
+import type { InboxEntry } from "@dkv/shards/delivery/inbox/Mailboxes"
+import type { Address } from "@dkv/shards/storage/Layout"
+import type { CallReceipts } from "@dkv/shards/storage/CallReceipts"
 
 export type Job = Call | Sent
 

@@ -3,8 +3,8 @@
  * it, but calls do.
  */
 import type { Fiber } from "effect"
-import * as Message from "../../storage/encoding/Message.ts"
-import type { InboxEntry, Mailbox } from "../../delivery/inbox/Mailboxes.ts"
+import * as Message from "@dkv/shards/storage/encoding/Message"
+import type { InboxEntry, Mailbox } from "@dkv/shards/delivery/inbox/Mailboxes"
 import { type Call, type Job, putOff, type Sent } from "./Job.ts"
 
 export class JobQueue {

@@ -9,10 +9,10 @@
  * time. It holds back only other suspects.
  */
 import { Deferred, Effect, Fiber, Option, Semaphore } from "effect"
-import { titleOf } from "../../storage/encoding/Message.ts"
-import * as Limits from "../../base/Limits.ts"
-import { persistently } from "../../base/Retries.ts"
-import type { Store } from "../../storage/Store.ts"
+import { titleOf } from "@dkv/shards/storage/encoding/Message"
+import * as Limits from "@dkv/shards/base/Limits"
+import { persistently } from "@dkv/shards/base/Retries"
+import type { Store } from "@dkv/shards/storage/Store"
 import type { Job, Sent } from "./Job.ts"
 
 /** A workflow that has run this long after a crash does not count as its cause. */

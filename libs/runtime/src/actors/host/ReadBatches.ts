@@ -2,9 +2,9 @@
 import type { Client } from "@dkv/client"
 import { Effect, Option, Queue } from "effect"
 import type { Scope } from "effect"
-import * as Limits from "../../base/Limits.ts"
-import { persistently } from "../../base/Retries.ts"
-import type { Store } from "../../storage/Store.ts"
+import * as Limits from "@dkv/shards/base/Limits"
+import { persistently } from "@dkv/shards/base/Retries"
+import type { Store } from "@dkv/shards/storage/Store"
 
 export type Found = ReadonlyMap<string, Client.KeyValue | undefined>
 

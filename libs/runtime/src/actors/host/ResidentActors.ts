@@ -2,9 +2,9 @@
  * Which actors are in memory. A call always gets its actor, because another handler may wait for it. Sent messages get theirs while
  * there is a place. Idle actors leave when space is needed, the least recently used first.
  */
-import type { Mailbox } from "../../delivery/inbox/Mailboxes.ts"
-import * as Limits from "../../base/Limits.ts"
-import type { Address } from "../../storage/Layout.ts"
+import type { Mailbox } from "@dkv/shards/delivery/inbox/Mailboxes"
+import * as Limits from "@dkv/shards/base/Limits"
+import type { Address } from "@dkv/shards/storage/Layout"
 import { Activation, type Shard, type Shared } from "./Activation.ts"
 
 /** After a longer stall of the event loop, fewer actors work on their inboxes at once, but at least so many. */

@@ -4,12 +4,12 @@
  */
 import { Transaction } from "@dkv/client"
 import { Array as Arr, Clock, Effect, Option } from "effect"
-import { titleOf } from "../../storage/encoding/Message.ts"
-import * as Limits from "../../base/Limits.ts"
-import type { Session } from "../../placement/Session.ts"
-import { stepsOf } from "../../storage/Changes.ts"
-import * as Records from "../../storage/Records.ts"
-import * as Warnings from "../../base/Warnings.ts"
+import { titleOf } from "@dkv/shards/storage/encoding/Message"
+import * as Limits from "@dkv/shards/base/Limits"
+import type { Session } from "@dkv/shards/placement/Session"
+import { stepsOf } from "@dkv/shards/storage/Changes"
+import * as Records from "@dkv/shards/storage/Records"
+import * as Warnings from "@dkv/shards/base/Warnings"
 import type { Activation, Running, Shared } from "./Activation.ts"
 import type { Job, Stall } from "./Job.ts"
 

@@ -3,10 +3,10 @@
  * turns that end meanwhile are its next unit.
  */
 import { Deferred, Effect, Exit } from "effect"
-import { Changes } from "../../storage/Changes.ts"
-import type { Lock } from "../../storage/Commits.ts"
-import { type GroupCommit, shareMax, type Unit, type Verdict } from "../../storage/GroupCommit.ts"
-import { ranks } from "../../storage/space/Thresholds.ts"
+import { Changes } from "@dkv/shards/storage/Changes"
+import type { Lock } from "@dkv/shards/storage/Commits"
+import { type GroupCommit, shareMax, type Unit, type Verdict } from "@dkv/shards/storage/GroupCommit"
+import { ranks } from "@dkv/shards/storage/space/Thresholds"
 import type { Turn } from "./Turn.ts"
 
 export interface Owner {

@@ -7,7 +7,7 @@ import * as RunQueries from "./RunQueries.ts"
 import type { Page, Paging } from "../Pages.ts"
 import * as RunRepairs from "./RunRepairs.ts"
 import type { Workflow } from "../Views.ts"
-import { mistyped } from "../../base/OptionChecks.ts"
+import { mistyped } from "@dkv/shards/base/OptionChecks"
 
 export type { Status, Step, Workflow as Run } from "../Views.ts"
 export type { Count, Details, Filter } from "./RunQueries.ts"

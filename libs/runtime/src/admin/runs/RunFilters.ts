@@ -1,10 +1,10 @@
 /** Which runs a list, a count or an action covers. */
 import { TimeText } from "@dkv/protocol"
 import { Clock, DateTime, Effect, Result } from "effect"
-import { type Status, statuses } from "../../workflows/journal/Format.ts"
+import { type Status, statuses } from "@dkv/workflows/journal/Format"
 import { AdminError } from "../AdminError.ts"
-import * as Labels from "../../workflows/journal/Labels.ts"
-import { record } from "../../base/OptionChecks.ts"
+import * as Labels from "@dkv/workflows/journal/Labels"
+import { record } from "@dkv/shards/base/OptionChecks"
 
 export interface Filter {
   readonly name?: string | undefined

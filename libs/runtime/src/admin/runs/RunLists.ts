@@ -1,12 +1,12 @@
 /** Reads the lists of runs: that below `run/`, or those of the labels of a filter. All have the same folders, by status and name. */
 import type { ClientError } from "@dkv/client"
 import { Effect, Option } from "effect"
-import * as Limits from "../../base/Limits.ts"
-import { folders } from "../../storage/Folders.ts"
-import { part, textOf, timePart, workflowTypes } from "../../storage/Layout.ts"
-import type { Store } from "../../storage/Store.ts"
-import * as Failing from "../../workflows/journal/Failing.ts"
-import { type Status, statuses } from "../../workflows/journal/Format.ts"
+import * as Limits from "@dkv/shards/base/Limits"
+import { folders } from "@dkv/shards/storage/Folders"
+import { part, textOf, timePart, workflowTypes } from "@dkv/shards/storage/Layout"
+import type { Store } from "@dkv/shards/storage/Store"
+import * as Failing from "@dkv/workflows/journal/Failing"
+import { type Status, statuses } from "@dkv/workflows/journal/Format"
 import * as Pages from "../Pages.ts"
 import { type Filter, labelsOf } from "./RunFilters.ts"
 

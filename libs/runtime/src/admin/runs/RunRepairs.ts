@@ -2,25 +2,25 @@
 import { Transaction } from "@dkv/client"
 import { Clock, Effect, Option, Stream } from "effect"
 import { Snowflake } from "effect/cluster"
-import * as Limits from "../../base/Limits.ts"
-import * as StoredRequests from "../../storage/StoredRequests.ts"
-import * as Session from "../../placement/Session.ts"
-import type { Store } from "../../storage/Store.ts"
-import * as Exits from "../../workflows/journal/Exits.ts"
-import * as Format from "../../workflows/journal/Format.ts"
-import type { Journal } from "../../workflows/journal/Journal.ts"
-import * as OpenSteps from "../../workflows/journal/OpenSteps.ts"
-import * as Removal from "../../workflows/journal/Removal.ts"
-import * as RunRequests from "../../workflows/journal/RunRequests.ts"
+import * as Limits from "@dkv/shards/base/Limits"
+import * as StoredRequests from "@dkv/shards/storage/StoredRequests"
+import * as Session from "@dkv/shards/placement/Session"
+import type { Store } from "@dkv/shards/storage/Store"
+import * as Exits from "@dkv/workflows/journal/Exits"
+import * as Format from "@dkv/workflows/journal/Format"
+import type { Journal } from "@dkv/workflows/journal/Journal"
+import * as OpenSteps from "@dkv/workflows/journal/OpenSteps"
+import * as Removal from "@dkv/workflows/journal/Removal"
+import * as RunRequests from "@dkv/workflows/journal/RunRequests"
 import { AdminError } from "../AdminError.ts"
 import { change, type Failure } from "../Application.ts"
 import { type Execution, type Lookup, type Filter, find, list, load } from "./RunQueries.ts"
 import * as AdminKeys from "../AdminKeys.ts"
-import * as EventQueue from "../../workflows/journal/EventQueue.ts"
+import * as EventQueue from "@dkv/workflows/journal/EventQueue"
 import { labelsOf } from "./RunFilters.ts"
-import { withRank } from "../../storage/space/Overdraft.ts"
-import { ranks } from "../../storage/space/Thresholds.ts"
-import * as KeptSteps from "../../workflows/owner/KeptSteps.ts"
+import { withRank } from "@dkv/shards/storage/space/Overdraft"
+import { ranks } from "@dkv/shards/storage/space/Thresholds"
+import * as KeptSteps from "@dkv/workflows/owner/KeptSteps"
 
 export type Action =
   | { readonly action: "resume" | "interrupt" | "kill" | "purge" }
@@ -184,11 +184,20 @@ const apply = Effect.fnUntraced(
             `has the event ${action.event} already, and the first one counts. If the event repeats, add --repeats, or repeats: true in code`
           )
       }
-      case "skip":
+      case "skip": {
         if (status !== "blocked") return yield* refused(which, `is ${status}: only a blocked one can skip a step`)
-        return (yield* send(Format.control.skip, yield* stepOf(yield* load(store, which), which, action.step)))
+        const journal = yield* load(store, which)
+        const key = yield* stepOf(journal, which, action.step)
+        if (journal.entries.get(key)!.draws !== undefined) {
+          return yield* refused(
+            which,
+            `has drawn random values after "${action.step}", and a skip would change them: put that step back under since()`
+          )
+        }
+        return (yield* send(Format.control.skip, key))
           ? undefined
           : yield* refused(which, "is skipping another step: try again")
+      }
       case "restart": {
         if (status === "running") return yield* refused(which, "is running: wait until it stops, or kill it first")
         const journal = yield* load(store, which)
@@ -240,8 +249,8 @@ const whyNoResume = ({ events, hasUndone, inOrder, isInterrupted, result }: Jour
     result.exit.cause.some(({ _tag }) => _tag === "Die")
   if (!hasDied || isInterrupted || events.has(Format.control.kill)) return "has finished already"
   if (hasUndone) return "has finished already, and has undone its steps: restart it from the beginning"
-  const cut = inOrder.find(({ child, exit, isHeld, isLate }) =>
-    child !== undefined && (isHeld ?? isLate) === true && exit?._tag === "Failure" &&
+  const cut = inOrder.find(({ child, exit, isHeld, isLate, position }) =>
+    child !== undefined && ((isHeld ?? isLate) === true || position === undefined) && exit?._tag === "Failure" &&
     exit.cause.some(({ _tag }) => _tag === "Interrupt")
   )
   return cut &&

@@ -1,11 +1,11 @@
 /** Turns the records of a run into what an operator sees. */
-import * as Exits from "../../workflows/journal/Exits.ts"
-import * as Failing from "../../workflows/journal/Failing.ts"
-import * as Format from "../../workflows/journal/Format.ts"
-import type { Journal } from "../../workflows/journal/Journal.ts"
-import * as Labels from "../../workflows/journal/Labels.ts"
-import type * as RunRequests from "../../workflows/journal/RunRequests.ts"
-import type * as Rounds from "../../workflows/journal/Rounds.ts"
+import * as Exits from "@dkv/workflows/journal/Exits"
+import * as Failing from "@dkv/workflows/journal/Failing"
+import * as Format from "@dkv/workflows/journal/Format"
+import type { Journal } from "@dkv/workflows/journal/Journal"
+import * as Labels from "@dkv/workflows/journal/Labels"
+import type * as RunRequests from "@dkv/workflows/journal/RunRequests"
+import type * as Rounds from "@dkv/workflows/journal/Rounds"
 import {
   type EarlierRound,
   errorOf,

@@ -4,20 +4,20 @@
  */
 import type { Client } from "@dkv/client"
 import { Clock, Effect, Predicate, Result, Schema, Stream } from "effect"
-import * as Limits from "../../base/Limits.ts"
-import * as Records from "../../storage/Records.ts"
-import type { Store } from "../../storage/Store.ts"
-import * as Folded from "../../workflows/journal/Folded.ts"
-import * as Format from "../../workflows/journal/Format.ts"
-import { Journal } from "../../workflows/journal/Journal.ts"
-import * as Rounds from "../../workflows/journal/Rounds.ts"
+import * as Limits from "@dkv/shards/base/Limits"
+import * as Records from "@dkv/shards/storage/Records"
+import type { Store } from "@dkv/shards/storage/Store"
+import * as Folded from "@dkv/workflows/journal/Folded"
+import * as Format from "@dkv/workflows/journal/Format"
+import { Journal } from "@dkv/workflows/journal/Journal"
+import * as Rounds from "@dkv/workflows/journal/Rounds"
 import { AdminError } from "../AdminError.ts"
 import type { Failure } from "../Application.ts"
 import * as RunQueries from "./RunQueries.ts"
 import * as ConsistentReads from "../ConsistentReads.ts"
 
 export const format = "dkv-saved-run"
-export const version = 1
+export const version = 2
 
 /** The largest journal, and as much again for its events. A larger run is not saved, and a larger file is not read. */
 export const bytesMax: number = 2 * Limits.journalBytesMax
@@ -52,7 +52,9 @@ export const save = (store: Store, which: RunQueries.Execution): Effect.Effect<S
       const { head, replyId, result, revision } = journal
       const { envelope: { address }, ownKey } = journal.start!
       const stored = store.client.stream({ prefix: store.layout.requests(address), revision })
-      const rows = yield* Stream.runCollect(Stream.filter(Stream.map(stored, rowOf), ({ entry }) => !entry))
+      const rows = yield* Stream.runCollect(
+        Stream.filter(Stream.map(stored, rowOf), ({ entries, entry }) => !entry && !entries)
+      )
       const savedMillis = yield* Clock.currentTimeMillis
       const saved: SavedRun = {
         format,
@@ -148,7 +150,7 @@ export const journalOf = ({ result, revision, rows, steps }: SavedRun): Journal 
     if (row.queued !== undefined) journal.unread.add(row.queued, revision)
     else journal.add(`${row.envelope.tag}/${row.key}`, row, revision)
   }
-  for (const entry of steps) journal.entries.set(Format.keyOf(entry), entry)
+  for (const entry of steps) journal.set(entry)
   journal.hasLayout1Steps = rows.some(({ envelope }) => envelope.tag === "activity")
   journal.result = result
   return journal
@@ -206,7 +208,7 @@ const isEvent = Schema.is(Struct({ name: Text, exit: Exit }))
 
 /** The fields without which a journal cannot be read. The program checks its own values in the replay. */
 const checkShape = Schema.decodeUnknownResult(Struct({
-  version: Literal(version),
+  version: Literals([1, version]),
   savedMillis: Finite,
   stoppedMillis: Finite,
   revision: Finite,

@@ -5,18 +5,18 @@
 import { Clock, Context, Effect } from "effect"
 import { ClusterSchema, EntityId } from "effect/cluster"
 import type { Parts } from "../../actors/ActorsService.ts"
-import { ActorsError } from "../../base/errors/ActorsError.ts"
-import * as Limits from "../../base/Limits.ts"
-import type { Changes } from "../../storage/Changes.ts"
-import type { Address } from "../../storage/Layout.ts"
-import * as Records from "../../storage/Records.ts"
-import type { Definition } from "../../workflows/body/Body.ts"
-import * as Exits from "../../workflows/journal/Exits.ts"
-import * as Format from "../../workflows/journal/Format.ts"
-import { Journal } from "../../workflows/journal/Journal.ts"
-import * as Labels from "../../workflows/journal/Labels.ts"
-import * as RunRequests from "../../workflows/journal/RunRequests.ts"
-import { RunWrites } from "../../workflows/owner/RunWrites.ts"
+import { ActorsError } from "@dkv/shards/base/errors/ActorsError"
+import * as Limits from "@dkv/shards/base/Limits"
+import type { Changes } from "@dkv/shards/storage/Changes"
+import type { Address } from "@dkv/shards/storage/Layout"
+import * as Records from "@dkv/shards/storage/Records"
+import type { Definition } from "@dkv/workflows/body/Body"
+import * as Exits from "@dkv/workflows/journal/Exits"
+import * as Format from "@dkv/workflows/journal/Format"
+import { Journal } from "@dkv/workflows/journal/Journal"
+import * as Labels from "@dkv/workflows/journal/Labels"
+import * as RunRequests from "@dkv/workflows/journal/RunRequests"
+import { RunWrites } from "@dkv/workflows/owner/RunWrites"
 import { notRunning } from "./SavedRunReplay.ts"
 import * as SavedRun from "./SavedRun.ts"
 
@@ -54,7 +54,7 @@ export const restore = Effect.fnUntraced(
     const { restart: name } = Format.control
     const fills = [
       ...entries.map((entry) => (changes: Changes) =>
-        rows.putEntry(changes, { ...resumed(entry, lateMillis), ...entry.taken && { taken: older(entry.taken) } })
+        rows.putRow(changes, { ...resumed(entry, lateMillis), ...entry.taken && { taken: older(entry.taken) } })
       ),
       ...before.unread.all.map((event) => (changes: Changes) => rows.putUnread(changes, older(event))),
       ...saved.rows.filter(isCopied).map(putRow),
@@ -62,7 +62,7 @@ export const restore = Effect.fnUntraced(
       (changes: Changes) => {
         const { generation, labels, repeated } = before.head ?? {}
         rows.putHead(changes, { ...generation !== undefined && { generation }, ...repeated && { repeated } })
-        if (labels !== undefined) rows.label(changes, Labels.own(labels.values, {}), labels.position)
+        if (labels !== undefined) rows.label(changes, Labels.own(labels.values, {}), labels.position !== undefined)
       }
     ]
     yield* Effect.orDie(Effect.forEach(fills, commits.attempt, { concurrency: Limits.readsMax, discard: true }))

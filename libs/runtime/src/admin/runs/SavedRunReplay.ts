@@ -1,14 +1,14 @@
 /** Replays a saved run on the present code, and compares how it ends with what the file has. */
-import { Cause, Effect, Exit, Fiber } from "effect"
+import { Cause, Effect, Exit } from "effect"
 import { isDeepStrictEqual } from "node:util"
-import * as Limits from "../../base/Limits.ts"
-import * as Codecs from "../../storage/encoding/Codecs.ts"
-import type { Definition } from "../../workflows/body/Body.ts"
-import * as Exits from "../../workflows/journal/Exits.ts"
-import * as Format from "../../workflows/journal/Format.ts"
-import type { Journal } from "../../workflows/journal/Journal.ts"
-import * as OpenSteps from "../../workflows/journal/OpenSteps.ts"
-import * as DryRun from "../../workflows/pass/DryRun.ts"
+import * as Limits from "@dkv/shards/base/Limits"
+import * as Codecs from "@dkv/shards/storage/encoding/Codecs"
+import type { Definition } from "@dkv/workflows/body/Body"
+import * as Exits from "@dkv/workflows/journal/Exits"
+import * as Format from "@dkv/workflows/journal/Format"
+import type { Journal } from "@dkv/workflows/journal/Journal"
+import * as OpenSteps from "@dkv/workflows/journal/OpenSteps"
+import * as DryRun from "@dkv/workflows/pass/DryRun"
 import * as SavedRun from "./SavedRun.ts"
 
 /** How the replay of a saved run has ended. */
@@ -25,23 +25,14 @@ export interface Replayed {
   readonly difference?: string
 }
 
-/** Decides whether a body hangs. It gets the signs that the body goes on. */
-export interface Watchdog {
-  readonly onProgress: () => void
-  /** Ends when the body has made no progress for too long. */
-  readonly expired: Effect.Effect<void>
-}
-
 /** No step works. The clock of the definition should stand at `stoppedMillis`, because a wait that is due ends. */
 export const replay = Effect.fnUntraced(
-  function*(definition: Definition, saved: SavedRun.SavedRun, watchdog: Watchdog): Effect.fn.Return<Replayed> {
+  function*(definition: Definition, saved: SavedRun.SavedRun): Effect.fn.Return<Replayed> {
     const before = SavedRun.journalOf(saved)
     const journal = SavedRun.journalOf({ ...saved, steps: saved.steps.map(notRunning) })
     journal.result = undefined
     const inBody = <A>(effect: Effect.Effect<A>): Effect.Effect<A> => Effect.setContext(effect, definition.context)
-    const dryRun = yield* Effect.forkChild(inBody(DryRun.run(definition, journal, watchdog.onProgress)))
-    const ended = yield* Effect.raceFirst(Fiber.join(dryRun), Effect.as(watchdog.expired, hanging))
-    yield* Fiber.interrupt(dryRun)
+    const ended = yield* inBody(DryRun.run(definition, journal))
     const replayed = replayedOf(ended, before)
     const exit = ended.outcome._tag === "Finished" ? yield* inBody(encoded(definition, ended.exit!)) : undefined
     const difference = differenceOf(before, replayed, exit, ended)
@@ -52,15 +43,6 @@ export const replay = Effect.fnUntraced(
 /** Otherwise an attempt that worked during the save would count as lost in a crash. */
 export const notRunning = (entry: Format.Entry): Format.Entry =>
   entry.attempts?.isRunning === true ? { ...entry, attempts: { ...entry.attempts, isRunning: undefined } } : entry
-
-const hanging: DryRun.Ended = {
-  outcome: {
-    _tag: "Blocked",
-    reason: "its body waits for something that is no step. Move that into a step, or raise the option patience"
-  },
-  exit: undefined,
-  open: []
-}
 
 const replayedOf = ({ exit, open, outcome }: DryRun.Ended, before: Journal): Replayed => {
   const waits = open.map(({ kind, name }) => ({ kind, name }))

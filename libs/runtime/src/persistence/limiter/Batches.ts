@@ -5,7 +5,7 @@
 import { type Client, ClientError } from "@dkv/client"
 import { Clock, Deferred, Effect, Exit, Option } from "effect"
 import type { Schema } from "effect"
-import * as Limits from "../../base/Limits.ts"
+import * as Limits from "@dkv/shards/base/Limits"
 import * as Entries from "../Entries.ts"
 import type { Rule, State } from "./Rules.ts"
 

@@ -4,9 +4,9 @@
  */
 import { Client, type ClientError, Lease, Transaction } from "@dkv/client"
 import { Effect, Stream } from "effect"
-import * as Limits from "../../base/Limits.ts"
-import { stepsOf } from "../../storage/Changes.ts"
-import * as Records from "../../storage/Records.ts"
+import * as Limits from "@dkv/shards/base/Limits"
+import { stepsOf } from "@dkv/shards/storage/Changes"
+import * as Records from "@dkv/shards/storage/Records"
 import * as Keys from "./Keys.ts"
 
 export interface Claim {

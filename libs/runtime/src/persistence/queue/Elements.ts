@@ -1,9 +1,9 @@
 /** Adds elements, and removes those that have ended. Any process can do so, without a lease. */
 import { Client, type ClientError, Transaction } from "@dkv/client"
 import { Context, Effect, Option, Stream } from "effect"
-import * as Limits from "../../base/Limits.ts"
-import type { Changes } from "../../storage/Changes.ts"
-import { timePart } from "../../storage/Layout.ts"
+import * as Limits from "@dkv/shards/base/Limits"
+import type { Changes } from "@dkv/shards/storage/Changes"
+import { timePart } from "@dkv/shards/storage/Layout"
 import * as Entries from "../Entries.ts"
 import * as Keys from "./Keys.ts"
 

@@ -8,8 +8,8 @@
 import { Client, type ClientError, type Lease, type Watch } from "@dkv/client"
 import { Signal } from "@dkv/protocol"
 import { Clock, Effect, Random, Stream } from "effect"
-import * as Limits from "../../base/Limits.ts"
-import * as RuntimeClock from "../../base/time/RuntimeClock.ts"
+import * as Limits from "@dkv/shards/base/Limits"
+import * as RuntimeClock from "@dkv/shards/base/time/RuntimeClock"
 import * as Claims from "./Claims.ts"
 import * as Keys from "./Keys.ts"
 

@@ -1,7 +1,7 @@
 /** The keys of queues, and the value of an element. `docs/reference/effect-store-keys.md` describes them. */
 import type { Client } from "@dkv/client"
 import { Schema } from "effect"
-import { part, timePart } from "../../storage/Layout.ts"
+import { part, timePart } from "@dkv/shards/storage/Layout"
 import * as Entries from "../Entries.ts"
 
 /** One queue in one cluster. */

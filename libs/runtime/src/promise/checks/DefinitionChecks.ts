@@ -1,6 +1,6 @@
 /** Refuses unknown options, and definitions that lack a required part. */
 import { only } from "@dkv/client/internal"
-import { shown } from "../../base/ValueText.ts"
+import { shown } from "@dkv/shards/base/ValueText"
 
 /** A program may have no compiler, and a mistyped `undo` must not be dropped in silence. */
 export const known = (...names: ReadonlyArray<string>): (title: string, options: unknown) => void => {

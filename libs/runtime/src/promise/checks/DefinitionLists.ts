@@ -1,7 +1,7 @@
 /** Checks the lists of definitions that a program gives. */
 import { Predicate } from "effect"
-import { ActorsError } from "../../base/errors/ActorsError.ts"
-import { shown } from "../../base/ValueText.ts"
+import { ActorsError } from "@dkv/shards/base/errors/ActorsError"
+import { shown } from "@dkv/shards/base/ValueText"
 
 /** Throws unless each entry has one of these fields. */
 export const check = (name: string, list: unknown, ...fields: ReadonlyArray<string>): void => {

@@ -9,12 +9,16 @@
 const none: ReadonlyArray<ConsumerCount> = []
 const unknown = Symbol()
 
+type Origin = "event" | { readonly name: string; readonly dueAt: number }
+
 /** The consumers of one promise. */
 export class ConsumerCount {
   /** Whether code has wanted the result at its arrival, or since. */
   isTaken = false
   /** The value or the error, once a race may have got it. */
   outcome: unknown = unknown
+  /** Its result comes from the wait for an event, or from a sleep that has ended. */
+  private own: Origin | undefined
   /** The promises that this one gets its result from. They are wanted while it is. */
   private sources: ReadonlyArray<ConsumerCount>
   private readonly onChange: ((isWanted: boolean) => void) | undefined
@@ -31,6 +35,14 @@ export class ConsumerCount {
     this.add()
     this.hasMaker = true
     this.hasHadUser = false
+  }
+
+  get origin(): Origin | undefined {
+    return this.own ?? (this.sources.length === 1 ? this.sources[0]!.origin : undefined)
+  }
+
+  set origin(origin: Origin) {
+    this.own = origin
   }
 
   /** Whether it has had users, and all of them have gone on without it. */

@@ -7,6 +7,8 @@
  * The order in which branches go on numbers their steps. So nothing here may add a tick to a promise.
  */
 import { ConsumerCount } from "./ConsumerCount.ts"
+import { Predicate } from "effect"
+import { quietly } from "./LostEvents.ts"
 
 /** Gives a race its own kind of promise. */
 export type Wrap = <A>(result: Promise<A>, consumers: ConsumerCount) => Promise<A>
@@ -23,34 +25,48 @@ export const join = (consumers: ConsumerCount, wrap?: Wrap): boolean => {
   return true
 }
 
-/** `onRace` gets the members of each `Promise.race` and `Promise.any`. Only the first call counts. */
-export const observe = (onRace: (members: ReadonlyArray<unknown>) => void): void => {
+/** The body whose turn is open. */
+export interface Observer {
+  /** Returns the members that a race is to get. */
+  readonly beforeRace: (members: ReadonlyArray<unknown>) => ReadonlyArray<unknown>
+  readonly onRace: (
+    members: ReadonlyArray<unknown>,
+    result: Promise<unknown>,
+    hasWinner: boolean,
+    callee: Function
+  ) => void
+}
+
+/** The wrappers act only if there is an observer. Only the first call counts. */
+export const observe = (observerOf: () => Observer | undefined): void => {
   if (isObserving) return
   isObserving = true
   for (const name of ["race", "any", "all", "allSettled"] as const) {
     const hasWinner = name === "race" || name === "any"
-    const apply = (original: Function, self: unknown, given: Array<unknown>): Promise<unknown> => {
-      if (hasWinner && Array.isArray(given[0])) onRace(given[0])
-      return setUp(() => Reflect.apply(original, self, isLazy(given[0]) ? [apart(given[0])] : given), hasWinner)
+    const original: Function = Promise[name]
+    const wrapper = function(this: unknown, given: unknown): Promise<unknown> {
+      const observer = observerOf()
+      if (observer === undefined || typeof given !== "object" || given === null || !(Symbol.iterator in given)) {
+        return original.call(this, given)
+      }
+      // An iterator may make its members only now, as in `race(waits.values().map((wait) => wait.then(parse)))`.
+      const all = [...given as Iterable<unknown>]
+      const members = hasWinner ? observer.beforeRace(all) : all
+      return setUp(() => {
+        const result = hasWinner ? quietly(() => original.call(this, members)) : original.call(this, members)
+        if (name !== "allSettled") observer.onRace(members, result, hasWinner, wrapper)
+        return result
+      }, hasWinner)
     }
-    Object.defineProperty(Promise, name, { value: new Proxy(Promise[name], { apply }) })
+    Object.defineProperty(Promise, name, { value: Object.defineProperty(wrapper, "name", { value: name }) })
   }
 }
 
-const isLazy = (members: unknown): members is Iterable<unknown> =>
-  typeof members === "object" && members !== null && !Array.isArray(members) && Symbol.iterator in members
-
-/** An iterator may make its members during the race, as in `race(waits.values().map((wait) => wait.then(parse)))`. What it uses is no member. */
-function* apart(members: Iterable<unknown>): Generator<unknown> {
-  const own = race
-  race = undefined
-  for (const member of members) {
-    race = own
-    yield member
-    race = undefined
-  }
-  race = own
-}
+/** The consumers of a promise that comes from a run. */
+export const consumersOf = (promise: unknown): ConsumerCount | undefined =>
+  Predicate.hasProperty(promise, "consumers") && promise.consumers instanceof ConsumerCount
+    ? promise.consumers
+    : consumerCounts.get(promise as object)
 
 /** A race may lose too, as in `until: Promise.race([run.wait(Stop), run.sleep(…)])`. Its members then lose with it. */
 const setUp = (begin: () => Promise<unknown>, hasWinner: boolean): Promise<unknown> => {

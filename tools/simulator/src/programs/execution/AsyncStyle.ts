@@ -113,7 +113,7 @@ const control = async (body: Body, op: Exclude<Op, Leaf>, place: Place & { paren
       return []
     case "compensated": {
       const values = await inner([op.work])
-      if (op.hasGap) await body.probe.host.recorder.delay(5)
+      if (op.hasGap) await body.probe.mistake(place.parent, "busy")
       body.run.undo(() => inner(op.compensation, { ...place, isUndo: true }))
       return values
     }
@@ -121,7 +121,9 @@ const control = async (body: Body, op: Exclude<Op, Leaf>, place: Place & { paren
       body.run.label({ stage: place.parent.address })
       return []
     case "busy":
-      await body.probe.host.recorder.delay(op.millis!)
+    case "fetch":
+    case "bytes":
+      await body.probe.mistake(place.parent, op.kind, op.millis)
       return []
     case "never":
       return new Promise(() => {})

@@ -193,8 +193,8 @@ export class Cluster {
       const disturbance = this.note("a step ends its process")
       void this.crash(runner, "kill").then(() => disturbance.toMillis = this.stage.world.skippingNow)
     }
-    const host: Host = { recorder, release, isAlive, endProcess }
     const { hasWorkflows, olderCode } = this
+    const host: Host = { recorder, release, isOlder: olderCode !== undefined, isAlive, endProcess }
     if (olderCode === undefined) this.older.delete(runner)
     else this.older.add(runner)
     runner.actors = olderCode !== undefined

@@ -50,6 +50,9 @@ const control = (body: Body, op: Exclude<Op, Leaf>, place: Place & { parent: Vis
   const choose = (test: Values, isTrue: boolean, { body, otherwise }: Record<"body" | "otherwise", Block>) =>
     Effect.map(inner(isTrue ? body : otherwise), (values) => [...test, ...values])
   const failure = `failure ${place.parent.path}`
+  const mistake = (kind: Op["kind"], millis?: number) =>
+    Effect.promise(async () => await body.probe.mistake(place.parent, kind, millis))
+
   switch (op.kind) {
     case "all":
       return Effect.map(
@@ -93,14 +96,16 @@ const control = (body: Body, op: Exclude<Op, Leaf>, place: Place & { parent: Vis
         ? Effect.filterOrFail(work, ([value]) => value!.endsWith("=ok"), () => failure)
         : work
       return Workflow.withCompensation(
-        op.hasGap ? Effect.tap(checked, Effect.promise(() => body.probe.host.recorder.delay(5))) : checked,
+        op.hasGap ? Effect.tap(checked, mistake("busy")) : checked,
         () => Effect.ignore(inner(op.compensation, { ...place, isUndo: true }))
       )
     }
     case "label":
       return Effect.as(Workflows.label({ stage: place.parent.address }), [])
     case "busy":
-      return Effect.as(Effect.promise(() => body.probe.host.recorder.delay(op.millis!)), [])
+    case "fetch":
+    case "bytes":
+      return Effect.as(mistake(op.kind, op.millis), [])
     case "never":
       return Effect.never
     case "fail":

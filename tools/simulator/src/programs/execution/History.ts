@@ -23,14 +23,14 @@ export interface Pass {
   /** How often the run has continued. */
   readonly round: number
   readonly release: Release
+  /** It runs on the older release of dkv. */
+  readonly isOlder: boolean
   /** The generated default of its payload. */
   readonly token: string | undefined
   readonly begun: Moment
   readonly visits: Array<Visit>
   last: Moment
   ended?: Ending
-  /** A loop of plain code has not ended. */
-  hasSpun?: boolean
 }
 
 /** A pass has reached an operation. Mutable. */
@@ -44,7 +44,10 @@ export interface Visit {
   readonly parent: Visit | undefined
   /** It is part of a compensation. */
   readonly isUndo: boolean
+  /** What the body has read of the clock and of chance for this step. */
+  readonly drawn: string | undefined
   readonly begun: Moment
+
   ended?: Ending
 }
 
@@ -115,6 +118,8 @@ export interface History {
   readonly requests: Array<Request>
   /** When the actor has first got the message with this address. */
   readonly deliveries: Map<string, Moment>
+  /** The operations whose `fetch` has got through. */
+  readonly fetched: Array<Visit>
   /** What `show` has returned for paused runs. */
   readonly pauses: Array<{ readonly run: number; readonly at: Moment; readonly details: Workflows.Details }>
   readonly inspections: Partial<Record<Stage, Inspection>>
@@ -192,6 +197,7 @@ export const of = (scenario: Scenario, epochMillis: number): Chronicle => ({
     works: [],
     requests: [],
     deliveries: new Map(),
+    fetched: [],
     pauses: [],
     inspections: {},
     readings: new Map(),

@@ -4,6 +4,7 @@ import type { Block, Op, Sleep, Step } from "../language/Program.ts"
 import * as Releases from "../language/Releases.ts"
 import type { Ending, History, Pass, Visit } from "./History.ts"
 import type { Recorder } from "./Recorder.ts"
+import { randomBytes, randomUUID } from "node:crypto"
 
 export interface Payload {
   readonly key: string
@@ -15,6 +16,7 @@ export interface Payload {
 export interface Host {
   readonly recorder: Recorder
   readonly release: Releases.Release
+  readonly isOlder: boolean
   /** Promises go on after their process is killed. Nothing that they do counts then. */
   readonly isAlive: () => boolean
   readonly endProcess: () => void
@@ -31,9 +33,6 @@ export const top: Place = { parent: undefined, turns: "", isUndo: false }
 
 /** The result of an operation or a run: `path=value` for each operation that it has waited for. */
 export type Values = ReadonlyArray<string>
-
-/** Beyond it, a loop over three items counts as endless. */
-const turnsMax = 100_000
 
 export class Probe {
   readonly host: Host
@@ -57,7 +56,7 @@ export class Probe {
     this.body = Releases.of(script.body, release)
     this.next = round < script.continues ? { key, round: round + 1, ...token !== undefined && { token } } : undefined
     this.prefix = `${key}/${round}`
-    this.pass = { run, round, release, token, begun, visits: [], last: begun }
+    this.pass = { run, round, release, isOlder: host.isOlder, token, begun, visits: [], last: begun }
     if (host.isAlive()) passes.push(this.pass)
     this.say(`begins on the ${release} release`)
   }
@@ -65,7 +64,17 @@ export class Probe {
   begin(op: Op, { isUndo, parent, turns }: Place): Visit {
     const { host: { isAlive, recorder }, pass } = this
     const path = `${op.id}${turns}`
-    const visit: Visit = { pass, op, path, address: `${this.prefix}/${path}`, parent, isUndo, begun: recorder.now() }
+    const drawn = op.kind === "step" && op.draws ? `${Date.now()} ${Math.random()} ${randomUUID()}` : undefined
+    const visit: Visit = {
+      pass,
+      op,
+      path,
+      address: `${this.prefix}/${path}`,
+      parent,
+      isUndo,
+      drawn,
+      begun: recorder.now()
+    }
     if (!isAlive()) return visit
     pass.visits.push(visit)
     pass.last = visit.begun
@@ -88,17 +97,26 @@ export class Probe {
     )
   }
 
-  /** Uses the result of a step as ordinary code does. After a deploy, that result may be made up. */
+  /** Uses the result of a step as ordinary code does.  */
   read(step: Step, { address, parent }: Visit, result: unknown): string {
     if (result === undefined && parent?.op.kind === "race" && parent.op.isUntil) return "stopped"
     if (typeof step.value === "boolean") return result ? "true" : "false"
     if (step.value === undefined) {
       return typeof result === "string" && result.startsWith(`${address} `) ? "ok" : "another result"
     }
-    let batches = 0
-    for (let at = 0; at < 3 && batches < turnsMax; at += result as number) batches++
-    if (batches === turnsMax) this.pass.hasSpun = true
-    return String(batches)
+    return String(Math.ceil(3 / (result as number)))
+  }
+
+  /** Makes a mistake, unless the program has been mended. Returns the promise that the body then awaits. */
+  mistake(visit: Visit, kind: Op["kind"], millis = 5): Promise<unknown> | undefined {
+    if (this.history.pauses.length > 0) return undefined
+    if (kind === "bytes") return void randomBytes(8)
+    if (kind === "fetch") {
+      return fetch("data:,", { signal: AbortSignal.abort() }).catch(() => this.history.fetched.push(visit))
+    }
+    // The runner sees a timer of Node, and none of the simulation.
+    clearTimeout(setTimeout(() => {}))
+    return this.host.recorder.delay(millis)
   }
 
   /** A date counts from the first visit, so it is the same in each pass. */

@@ -2,6 +2,7 @@
 import { Arbitrary } from "effect"
 import { type Any, below, hour, pick } from "./Chance.ts"
 import { type Fault, longKills, type Program, type Scenario, versionChanges } from "./Program.ts"
+import * as Valid from "./Valid.ts"
 
 const { all, map } = Arbitrary
 
@@ -14,7 +15,7 @@ const leadMillisMax = 1000
 export const of = (scenario: Unseeded): Any<Unseeded> => {
   const kinds = all([crash, pick("a new runner joins", "upgrade a runner"), crashOrChange, crashOrChange])
   const programs = all(
-    scenario.programs.map((program) => map(start, (at) => moved(program, at)))
+    scenario.programs.map((program) => map(start, (at) => moved(withoutMistakes(program), at)))
   )
   return map(all([kinds, programs]), ([kinds, programs]) => {
     const added = kinds.map((kind, at): Fault => ({ kind, atMillis: moments[at]! }))
@@ -28,6 +29,15 @@ const crash = pick(killOlder, "kill a runner", "crash a machine")
 const crashOrChange = pick(killOlder, ...longKills, ...versionChanges)
 
 const start = map(all([pick(...moments), below(100)]), ([moment, share]) => moment - share * leadMillisMax / 100)
+
+/** The older release lets them do harm, and gives a replay other draws. */
+const withoutMistakes = (program: Program): Program =>
+  Valid.program(JSON.parse(JSON.stringify(program), (field, value) =>
+    field === "draws" || field === "hasGap"
+      ? undefined
+      : Array.isArray(value)
+      ? value.filter((op) => !["busy", "fetch", "bytes"].includes(op.kind))
+      : value))
 
 /** Its actions keep their distance from its start. */
 const moved = (program: Program, atMillis: number): Program => ({

@@ -66,12 +66,17 @@ const features: ReadonlyArray<ReadonlyArray<Kind>> = [
   ["finally"],
   ["branch", "loop"],
   ["compensated", "compensated"],
-  ["detach"],
-  ["busy"]
+  ["detach"]
 ]
 
-/** Fewer programs have these, because their readers take time. */
-const rareFeatures: typeof features = [["append"], ["label", "label"], ["until"], ["uuid"]]
+/** Fewer programs have these, because their readers take time, or because they stop their runs. */
+const rareFeatures: typeof features = [
+  ["append"],
+  ["label", "label"],
+  ["until"],
+  ["uuid"],
+  ["busy", "busy", "fetch", "bytes"]
+]
 
 const troubles: ReadonlyArray<Trouble> = [
   "declines",
@@ -157,7 +162,7 @@ const themes: ReadonlyArray<Partial<Palette>> = [
     stepMillis: [0, 40, 100, 300]
   },
   { kinds: ["failures", "failures", "compensated"], stepMillis: [0, 40, 100, 300] },
-  { kinds: ["label", "label", "label", "step", "step", "sleep", "busy", "loop", "all", "compensated"] },
+  { kinds: ["label", "label", "label", "step", "step", "sleep", "loop", "all", "compensated"] },
   { kinds: ["race", "any", "all", "loop", "wait", "wait", "wait", "wait", "sleep", "step"], events: ["Note"] },
   { kinds: ["race", "wait", "wait", "emit", "until"], events: ["Note"], continues: [0, 1, 2] },
   { kinds: ["step", "step", "sleep", "start"], limit: "list", runs: 3 },
@@ -247,6 +252,7 @@ const step = (palette: Palette): Any<Step> =>
     value: sometimes(5, Constant(2)),
     inner: sometimes(6, pick("call", "call", "callback")),
     isShared: flag(30),
+    draws: flag(30),
     isLimited: flag(palette.limitPercent),
     isInterruptible: flag(palette.interruptiblePercent),
     onAbort: sometimes(60, pick("returns", "throws")),
@@ -370,7 +376,7 @@ const operation = (name: Kind, palette: Palette, depth: number): Any<Op> => {
         compensation,
         isChecked: flag(50),
         isForked: flag(50),
-        hasGap: flag(30)
+        hasGap: flag(palette.kinds.includes("busy") ? 50 : 3)
       })
     }
     case "busy":
@@ -380,6 +386,8 @@ const operation = (name: Kind, palette: Palette, depth: number): Any<Op> => {
     case "append":
     case "uuid":
     case "label":
+    case "fetch":
+    case "bytes":
     case "fail":
       return Constant({ kind: name, id: 0 } as Op)
     default:

@@ -120,7 +120,10 @@ export interface Step extends Numbered {
   readonly inner?: "call" | "callback" | undefined
   /** It has the same name as other steps. */
   readonly isShared?: boolean | undefined
+  /** The body reads the clock and draws random values, and gives them to its work. */
+  readonly draws?: boolean | undefined
   readonly isLimited?: boolean | undefined
+
   readonly isInterruptible?: boolean | undefined
   /** It is within `Effect.uninterruptible`. */
   readonly isUninterruptible?: boolean | undefined
@@ -226,11 +229,11 @@ export interface Compensated extends Numbered {
   readonly kind: "compensated"
   readonly work: Step | Message | Child
   readonly compensation: Block
-  /** In Effect: the result of the step must first pass a check, which no made-up one does. */
+  /** In Effect: the result of the step must first pass a check. */
   readonly isChecked?: boolean | undefined
   /** In Effect: the step has a fiber of its own, as under a timeout. */
   readonly isForked?: boolean | undefined
-  /** A promise lies between the work and its compensation. */
+  /** A mistake: a promise lies between the work and its compensation. */
   readonly hasGap?: boolean | undefined
 }
 
@@ -241,9 +244,9 @@ export interface Since extends Numbered {
   readonly otherwise: Block
 }
 
-/** Code that dkv does not see: an expected error, a defect, a promise that takes time, and one that never ends. */
+/** Plain code: an expected error, a defect, and a promise that never ends. The other three are mistakes. */
 export interface Plain extends Numbered {
-  readonly kind: "fail" | "throw" | "busy" | "never"
+  readonly kind: "fail" | "throw" | "never" | "busy" | "fetch" | "bytes"
   readonly millis?: number | undefined
 }
 
@@ -275,6 +278,10 @@ export const changeOf = (op: Op): Change | undefined => "change" in op ? op.chan
 
 export const isLeaf = (op: Op): op is Leaf =>
   ["step", "sleep", "wait", "emit", "call", "send", "execute", "start", "append", "uuid"].includes(op.kind)
+
+/** The program is mended once an operator has seen one of its runs paused. */
+export const isMistake = (op: Op): boolean =>
+  ["busy", "fetch", "bytes"].includes(op.kind) || (op.kind === "compensated" && op.hasGap === true)
 
 export const appends = (op: Op): boolean => op.kind === "append" || (op.kind === "step" && op.appends === true)
 

@@ -121,6 +121,7 @@ const options = [
   "value",
   "inner",
   "isShared",
+  "draws",
   "isChecked",
   "hasGap",
   "isForked",

@@ -174,6 +174,10 @@ const statement = (op: Op, isAsync: boolean): Lines => {
       return [`${isAsync ? "run" : "yield* Workflows"}.label({ stage: ${op.id} })`]
     case "busy":
       return [isAsync ? `await delay(${op.millis})` : `yield* Effect.promise(() => delay(${op.millis}))`]
+    case "fetch":
+      return [isAsync ? "await fetch(url)" : "yield* Effect.promise(() => fetch(url))"]
+    case "bytes":
+      return ["randomBytes(8)"]
     case "never":
       return [isAsync ? "await new Promise(() => {})" : "yield* Effect.never"]
     case "fail":
@@ -230,6 +234,7 @@ const step = (op: Step, owner: string, until?: string): string => {
   const traits = [
     op.millis > 0 && `takes ${time(op.millis)}`,
     op.inner && (op.inner === "call" ? "calls Tally" : "sends to Tally from a callback"),
+    op.draws && "gets draws of the body",
     op.appends && "appends",
     op.labels && "sets the label",
     op.onAbort && `${op.onAbort} at an abort`,

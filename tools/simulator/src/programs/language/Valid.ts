@@ -1,43 +1,23 @@
 /**
- * Removes from a program what the manual forbids, or leaves undefined. The generator and the shrinker can then combine operations
+ * Removes from a program what the manual leaves undefined. The generator and the shrinker can then combine operations
  * freely, and a broken rule is always a fault of dkv.
  */
-import {
-  type Action,
-  allOps,
-  type Block,
-  changeOf,
-  mapBlocks,
-  type Op,
-  opsOf,
-  type Program,
-  type Step
-} from "./Program.ts"
+import { type Action, allOps, type Block, changeOf, mapBlocks, type Op, type Program, type Step } from "./Program.ts"
 
 interface Place {
   readonly program: Program
   readonly run: number
   /** The kinds of the operations around it, from the outermost. */
   readonly around: ReadonlyArray<Op["kind"] | "raceAll" | "later lane">
-  /** The engine numbers steps with the same name in their order. A deploy, or a wait outside a step, may change it. */
+  /** The engine numbers steps with the same name in their order. A deploy may change it. */
   readonly hasFixedOrder: boolean
-  /** Whether it awaits a promise that takes time. No journal has the order of that and the results of a race's loser. */
-  readonly isBusy: boolean
 }
 
 export const program = (given: Program): Program => {
-  const isBusy = allOps(given).some((op) => op.kind === "busy")
-  const hasGap = allOps(given).some((op) => op.kind === "compensated" && op.hasGap)
-  const hasFixedOrder = !isBusy && !hasGap && allOps(given).every((op) => changeOf(op) === undefined)
+  const hasFixedOrder = allOps(given).every((op) => changeOf(op) === undefined)
   const scripts = given.scripts.map((script, run) => ({
     ...script,
-    body: block(script.body, {
-      program: given,
-      run,
-      around: [],
-      hasFixedOrder,
-      isBusy: isBusy || (hasGap && given.style === "async")
-    })
+    body: block(script.body, { program: given, run, around: [], hasFixedOrder })
   }))
   const ops = allOps({ ...given, scripts })
   const actions = given.actions.flatMap((each) => action(each, ops, scripts.length))
@@ -63,14 +43,9 @@ const action = (given: Action, ops: Block, runs: number): Array<Action> => {
 }
 
 const block = (ops: Block, place: Place): Block =>
-  ops.filter((op, at) => isAllowed(op, place, ops[at + 1])).map((op) => operation(op, place))
+  ops.filter((op) => isAllowed(op, place)).map((op) => operation(op, place))
 
 const isIn = ({ around }: Place, ...kinds: Place["around"]): boolean => kinds.some((kind) => around.includes(kind))
-
-const isInParallel = (place: Place): boolean => isIn(place, "all", "race", "any", "detach")
-
-/** "Await only what comes from `run`." Otherwise a replay may swap the labels of the body and those of a branch that it has left. */
-const mayLabel = (place: Place): boolean => !(place.isBusy && place.program.style === "async" && isInParallel(place))
 
 const inRaceAll: ReadonlyArray<Op["kind"]> = [
   "step",
@@ -84,14 +59,12 @@ const inRaceAll: ReadonlyArray<Op["kind"]> = [
   "uuid"
 ]
 
-const isAllowed = (op: Op, place: Place, next?: Op): boolean => {
-  // "Guard a new one with `since` if it comes before the others." An added test would lead to a new one.
-  const isNumbered = op.kind === "append" || op.kind === "uuid" || ("event" in op && op.event === "Note")
-  if (isNumbered && !place.hasFixedOrder && isIn(place, "branch", "compensated")) return false
-  if (op.kind === "label" && !mayLabel(place)) return false
+const isAllowed = (op: Op, place: Place): boolean => {
   // "The children that it awaits need other keys."
   if (op.kind === "execute" && place.program.limit !== undefined) return false
-  if (isIn(place, "compensated")) return ["step", "call", "send", "sleep", "fail", "append", "label"].includes(op.kind)
+  if (isIn(place, "compensated")) {
+    return ["step", "call", "send", "sleep", "fail", "append", "label", "fetch"].includes(op.kind)
+  }
   // A replay does not enter it again, so its branches can register nothing.
   if (isIn(place, "raceAll") && !inRaceAll.includes(op.kind)) return false
   switch (op.kind) {
@@ -104,9 +77,6 @@ const isAllowed = (op: Op, place: Place, next?: Op): boolean => {
       return isAllowed(op.work, place)
     case "never":
       return place.around.at(-1) === "later lane"
-    // No journal has its time. So it must not decide a race, and only a step with its own name may follow it.
-    case "busy":
-      return next?.kind === "step" || !isInParallel(place)
     case "throw":
       return place.around.length === 0
     default:
@@ -124,7 +94,7 @@ const operation = (op: Op, place: Place): Op => {
       const isTimeout = only(isEffect && isIn(place, "race") && !isIn(place, "compensated", "raceAll"), op.isTimeout)
       const isOwn = only(isEffect && !isTimeout, op.isOwn)
       const change = only(
-        mayChange(place) && !hasLeftTaker(place) && !isOwn && op.change !== "renamed with formerly",
+        mayChange(place) && !isOwn && op.change !== "renamed with formerly",
         op.change
       )
       return {
@@ -150,9 +120,6 @@ const operation = (op: Op, place: Place): Op => {
       const shape = lanes.map((lane) => lane.map(({ kind }) => kind).join()).join(" ")
       return { ...op, isOwn, isUntil: only(!isEffect && /^step (wait|sleep)$/.test(shape), op.isUntil), lanes }
     }
-    // Beside other branches, a slow promise blocks its run for a few tries. The model would take that for good.
-    case "busy":
-      return { ...op, millis: Math.min(op.millis!, isInParallel(place) ? 30 : Infinity) }
     case "try":
       if (!op.isFinally) return mapBlocks(op, (inner) => block(inner, within(op.kind)))
       return { ...op, body: block(op.body, within(op.kind)), otherwise: op.otherwise.flatMap(cleanup(isEffect)) }
@@ -190,33 +157,23 @@ const cleanup = (isEffect: boolean) => (op: Op): Block =>
   op.kind === "step" ? [{ kind: "step", id: op.id, millis: op.millis, isOwn: only(isEffect, op.isOwn) }] : []
 
 /** A change within a race would change its winner. */
-const mayChange = (place: Place): boolean =>
-  !isIn(place, "race", "any", "raceAll", "detach", "compensated") && !(isIn(place, "all") && hasRivalMessages(place))
-
-/** Calls, sends and the waits for one event count in their order, and a change in one branch may change that. */
-const hasRivalMessages = ({ program }: Place): boolean =>
-  allOps(program).some((op) =>
-    op.kind === "all" &&
-    ["call", "send", "append", "uuid", "Paid", "Sent", "Note"].some((name) =>
-      op.lanes.filter((lane) => opsOf(lane).some((each) => ("event" in each ? each.event : each.kind) === name))
-        .length > 1
-    )
-  )
-
-/** The same holds for the body and a branch that it has left, if a sleep between their waits comes or goes. */
-const hasLeftTaker = ({ program }: Place): boolean =>
-  allOps(program).some((op) =>
-    (op.kind === "detach" || (program.style === "async" && (op.kind === "race" || op.kind === "any"))) &&
-    opsOf([op]).some((each) => each.kind === "wait" && each.event === "Note")
-  )
+const mayChange = (place: Place): boolean => !isIn(place, "race", "any", "raceAll", "detach", "compensated")
 
 const step = (op: Step, place: Place): Step => {
   const isAsync = place.program.style === "async"
-  const { appends, id, isInterruptible, kind, millis, value } = op
-  const labels = only(mayLabel(place), op.labels)
+  const { appends, draws, id, isInterruptible, kind, labels, millis, value } = op
   if (op.isUninterruptible && !isAsync) return { kind, id, millis, isOwn: op.isOwn, isUninterruptible: true }
   if (op.isOwn && !isAsync && value === undefined) {
-    return { kind, id, millis, appends, labels, isOwn: true, trouble: only(op.trouble === "declines", op.trouble) }
+    return {
+      kind,
+      id,
+      millis,
+      appends,
+      draws,
+      labels,
+      isOwn: true,
+      trouble: only(op.trouble === "declines", op.trouble)
+    }
   }
   const change = only(mayChange(place), op.change)
   // An added step that fails would pass the recorded steps by.
@@ -238,6 +195,7 @@ const step = (op: Step, place: Place): Step => {
     isInterruptible,
     onAbort: only(isAsync && (isInterruptible === true || isIn(place, "race")), op.onAbort),
     appends,
+    draws,
     labels,
     change
   }

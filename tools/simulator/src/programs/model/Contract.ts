@@ -2,8 +2,7 @@
 import type { Facts } from "./Facts.ts"
 import { breach, type Breaches } from "./Rules.ts"
 
-export function* check({ chronicle, key, ops }: Facts): Breaches {
-  if (ops.some((op) => op.kind === "busy" || (op.kind === "compensated" && op.hasGap))) return
+export function* check({ chronicle, key }: Facts): Breaches {
   const warning = chronicle.mistakes.values().find((text) => text.includes(`"${key}"`) && text.includes("warnings.md"))
   if (warning !== undefined) yield breach("warning", warning)
 }

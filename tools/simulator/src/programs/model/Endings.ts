@@ -1,8 +1,8 @@
 /** The rules for how a run starts, waits and ends. Source: `undo.md`, "How a run ends", and `repair.md`. */
-import { type Inspection, isFinished, type Visit, type Work } from "../execution/History.ts"
+import { type Inspection, isFinished, type Visit } from "../execution/History.ts"
 import * as Names from "../language/Names.ts"
-import { bareStepOf, changeOf } from "../language/Program.ts"
-import { abandonmentOf, crashes, type Facts, isInParallel, jumps, titleOf } from "./Facts.ts"
+import { bareStepOf, isMistake } from "../language/Program.ts"
+import { abandonmentOf, crashes, type Facts, isInParallel, jumps, titleOf, stops as handovers } from "./Facts.ts"
 import { isQueued } from "./Limits.ts"
 import { lateMillis } from "./Results.ts"
 import { breach, type Breaches } from "./Rules.ts"
@@ -52,17 +52,13 @@ function* waits(run: Facts, { at, runs }: Inspection): Breaches {
   const awaited = run.awaitedAt(at.order)
   const mayWait = ({ op }: Visit): boolean => {
     if (op.kind === "wait") return op.timeoutMillis === undefined
+    // dkv cannot see a promise that has ended with its process.
+    if (isMistake(op)) return run.has([...crashes, ...handovers])
     if (op.kind !== "execute") return op.kind === "never"
     // With Effect, the interrupt of a child is that of its lane, which the history does not show.
     return !isFinished(runs[op.run]) || (!run.isAsync && isStopped(run.family[op.run]!))
   }
-  // A trial may begin while a replay awaits a slow promise. It is then the last pass, but the run waits where the replay does.
-  const isInTrial = ({ pass: { begun: trial } }: Visit): boolean =>
-    run.visits.some(({ begun, ended, op, pass }) =>
-      op.kind === "busy" && begun.order < trial.order && trial.order < (ended?.order ?? 0) &&
-      pass.visits.some((later) => later.begun.order > ended!.order && later.ended === undefined && mayWait(later))
-    )
-  const stuck = awaited.find((visit) => !mayWait(visit) && !isInTrial(visit))
+  const stuck = awaited.find((visit) => !mayWait(visit))
   if (stuck !== undefined || awaited.length === 0) {
     const what = stuck === undefined ? "nothing" : titleOf(stuck)
     yield breach("stuck", `${run.key} is ${details.status} for days, and its body waits for ${what}`)
@@ -73,7 +69,10 @@ function* pauses(run: Facts): Breaches {
   const crashCount = run.chronicle.disturbances.filter(({ kind }) => crashes.includes(kind)).length
   for (const { at, details } of run.history.pauses.filter((pause) => pause.run === run.index)) {
     if (crashCount >= 3) continue
-    if (!run.mayPause) yield breach("pause", `${run.key} is paused: ${String(details.error)}`)
+    if (run.mistakes.some((reason) => reason.test(String(details.error)))) continue
+    if (!run.mayPause || /its body |withCompensation/.test(String(details.error))) {
+      yield breach("pause", `${run.key} is paused: ${String(details.error)}`)
+    }
     const loser = run.seen.filter(({ ended, op }) =>
       (op.kind === "race" || op.kind === "any") && ended.order < at.order
     )
@@ -85,11 +84,7 @@ function* pauses(run: Facts): Breaches {
       yield breach("pause", `${run.key} is paused by the loser of a race: ${String(details.error)}`)
     }
     const isStopped = run.accepted("interrupt", "kill").some(({ ended }) => ended.order < at.order)
-    // A step that a move or an added branch has put before recorded ones is the only way to their undos.
-    const isNeeded = ({ step, visit }: Work): boolean =>
-      visit.isUndo || (step.trouble === "breaks and pauses" && visit.pass.release !== run.passes[0]!.release &&
-        run.ops.some((op) => changeOf(op) === "moved" || (op.kind === "branch" && op.test.change === "added")))
-    if (isStopped && run.restarts === 0 && !run.works.some(isNeeded)) {
+    if (isStopped && run.restarts === 0 && !run.works.some(({ visit }) => visit.isUndo)) {
       yield breach("interrupt", `${run.key} is paused days after its interrupt: ${String(details.error)}`)
     }
   }

@@ -46,6 +46,7 @@ const emitted = (run: Facts, event: EventName): Array<Emitted> => [
 
 /** A wait that has lost its race, and has nothing after it, gives its value to no code. */
 const isUsed = (wait: Visit): boolean => {
+  if (wait.parent?.op.kind === "race" && wait.parent.op.isUntil) return true
   const loser = ancestorsOf(wait).find(({ ended }) => ended !== undefined && ended.order < wait.ended!.order)
   if (loser === undefined || ancestorsOf(wait).some(({ op }) => op.kind === "detach")) return true
   return wait.pass.visits.some((visit) => visit.begun.order > wait.ended!.order && ancestorsOf(visit).includes(loser))

@@ -1,14 +1,13 @@
 /**
  * What the rules know about one run.
  *
- * A body cannot tell a replay from a trial, which makes results up and runs no work. So a pass counts as real only if it has done work,
- * is the first of its round, has given the round its result, or has left its run waiting. A result counts as stored unless a runner has
- * crashed right after it.
+ * A result counts as stored unless a runner has crashed right after it.
  */
 import type { Workflows } from "@dkv/hosting"
 import type { Chronicle, Disturbance, Ending, History, Pass, Request, Visit, Work } from "../execution/History.ts"
 import * as Names from "../language/Names.ts"
-import { type Action, changeOf, longKills, type Op, opsOf, type Script } from "../language/Program.ts"
+import { type Action, changeOf, longKills, type Op, opsOf, type Script, isMistake } from "../language/Program.ts"
+import * as Mistakes from "./Mistakes.ts"
 
 export type Seen = Visit & { readonly ended: Ending }
 
@@ -49,10 +48,11 @@ export class Facts {
   readonly ops: ReadonlyArray<Op>
   readonly isAsync: boolean
   readonly passes: ReadonlyArray<Pass>
+
   readonly realPasses: ReadonlyArray<Pass>
   /** Of all passes, the earliest first. */
   readonly visits: ReadonlyArray<Visit>
-  /** The stored results that real passes have got, the earliest first. */
+  /** The stored results that its passes have got, the earliest first. */
   readonly seen: ReadonlyArray<Seen>
   /** Without undos. */
   readonly works: ReadonlyArray<Work>
@@ -79,8 +79,9 @@ export class Facts {
     this.lastRound = Math.max(0, ...this.passes.map(({ round }) => round))
     this.final = history.inspections.interrupted?.runs[index]
     this.restarts = this.accepted("restart").length
-    this.realPasses = this.passes.filter((pass) => this.isReal(pass))
+
     this.visits = this.passes.flatMap(({ visits }) => visits).sort((one, other) => one.begun.order - other.begun.order)
+    this.realPasses = this.passes.filter((pass) => (!pass.isOlder && !this.triesGuard(pass)) || this.isReal(pass))
     this.seen = this.realPasses.flatMap(({ visits }) => visits)
       .filter((visit): visit is Seen => visit.ended !== undefined)
       .filter(({ ended }) => !this.has(crashes, ended.millis, ended.millis + commitMillis))
@@ -118,8 +119,23 @@ export class Facts {
       this.ops.some(({ kind }) => kind === "throw")
   }
 
+  /** The reasons for which a mistake in its code may pause it. */
+  get mistakes(): Array<RegExp> {
+    return this.ops.flatMap((op) => Mistakes.reasonsOf(op, this.isAsync))
+  }
+
+  /** Whether a mistake has paused it. That has dropped a turn. */
+  get hasBreach(): boolean {
+    return this.chronicle.log.some(({ text }) => text.includes(`"${this.key}" is paused`) && text.includes("its body "))
+  }
+
+  /** Whether its code has changed by the fix of a mistake. */
+  get isMended(): boolean {
+    return this.history.pauses.length > 0 && this.ops.some(isMistake)
+  }
+
   get mayPause(): boolean {
-    return this.pausesAtBug ||
+    return this.pausesAtBug || this.mistakes.length > 0 ||
       this.works.some(({ step }) => step.trouble === "breaks and pauses" || step.trouble === "ends its process")
   }
 
@@ -138,17 +154,6 @@ export class Facts {
       !advice.test(text) &&
       names.some((name) => name !== undefined && Names.isIn(text, name))
     )
-  }
-
-  /** An added branch may give a call the record of another one, if the log reports that. See "Steps that share a name". */
-  mayHaveOtherRecord({ address, op }: Visit, report = /the payload of another|another payload than/): boolean {
-    const followsBranch = ({ begun, pass }: Visit): boolean =>
-      pass.visits.some((one) =>
-        one.op.kind === "branch" && one.op.test.change === "added" && one.begun.order < begun.order
-      )
-    return (op.kind === "call" || op.kind === "send") &&
-      this.chronicle.log.some(({ text }) => report.test(text) && Names.isIn(text, this.key)) &&
-      this.visits.some((visit) => visit.address === address && followsBranch(visit))
   }
 
   firstVisit({ address }: Visit): Visit {
@@ -172,35 +177,21 @@ export class Facts {
     return open.filter((visit) => !open.some(({ parent }) => parent === visit))
   }
 
-  private isReal(pass: Pass): boolean {
-    const { ended, last, round } = pass
-    const others = this.passes.filter((other) => other !== pass && other.round === round)
-    if (this.history.works.some(({ visit }) => visit.pass === pass)) return true
-    if (others.every(({ begun }) => begun.order > pass.begun.order)) return true
-    const later = others.filter((other) => other.last.order > last.order)
-    if (ended?.isOk && later.length === 0 && this.restarts === 0) {
-      const result = this.final?.status === "completed" ? this.final.result as ReadonlyArray<string> : undefined
-      return round < this.lastRound || result?.join(" ") === ended.text
-    }
-    const mayBeBlocked = this.hasChanges ||
+  /** A blocked run is replayed with other answers of its guards. */
+  private triesGuard(pass: Pass): boolean {
+    const before = this.passes[this.passes.indexOf(pass) - 1]
+    return before?.release === "next" && before.round === pass.round &&
+      pass.visits.some(({ op }) => op.kind === "since") &&
       Object.values(this.history.inspections).some(({ runs }) => runs[this.index]?.status === "blocked")
-    // A handover after a trial looks like a rest.
-    const isResting = later.length > 0 && !this.has(stops, last.millis, last.millis) &&
-      later.every(({ begun }) => begun.millis > last.millis + commitMillis)
-    // A trial follows a failure at once.
-    const followsFailure = others.some(({ ended }) =>
-      ended?.isOk === false && ended.order < pass.begun.order && ended.millis + commitMillis > pass.begun.millis
-    )
-    // A replay that awaits a slow promise lacks its later steps, so it gets a trial although its code is the same.
-    const followsPromise = others.flatMap(({ visits }) => visits).some(({ begun, op }) =>
-      op.kind === "busy" && begun.order < pass.begun.order &&
-      begun.millis + (op.millis ?? 0) + commitMillis > pass.begun.millis
-    )
-    // The trial of an interrupted run is its last pass. A restart makes that look like a rest.
-    const mayFollowInterrupt = this.restarts > 0 &&
-      others.some(({ last }) => last.order < pass.begun.order && last.millis + commitMillis > pass.begun.millis)
-    return ended === undefined && isResting && !mayBeBlocked && !followsFailure && !followsPromise &&
-      !mayFollowInterrupt
+  }
+
+  /** Whether a pass has surely counted. The older release also runs bodies with results that it has made up. */
+  private isReal(pass: Pass): boolean {
+    const { ended, round } = pass
+    const all = this.passes.filter((other) => other.round === round)
+    const result = this.final?.status === "completed" ? this.final.result as ReadonlyArray<string> : undefined
+    return pass === all[0] || this.history.works.some(({ visit }) => visit.pass === pass) ||
+      (pass === all.at(-1) && ended?.isOk === true && (round < this.lastRound || result?.join(" ") === ended.text))
   }
 }
 
@@ -230,5 +221,4 @@ export const byAddress = <A extends Visit | Work>(items: ReadonlyArray<A>): Arra
 export const titleOf = ({ address, op }: Visit): string => `the ${op.kind} ${address}`
 
 /** These lines report no loss, so they excuse none. */
-const advice =
-  /outside of its steps|drops it at once|It is cut off there|without a compensation|waits in turn|is undone while/
+const advice = /is paused|without a compensation|waits in turn/

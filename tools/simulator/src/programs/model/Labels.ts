@@ -6,7 +6,7 @@ import { breach, type Breaches } from "./Rules.ts"
 interface Setting {
   readonly value: string
   readonly at: Moment
-  /** It was no part of a trial, and there was time to store it. */
+  /** There was time to store it. */
   readonly isSure: boolean
 }
 
@@ -17,10 +17,7 @@ export function* check(run: Facts): Breaches {
   if (stages === undefined || run.restarts > 0) return
   const last = run.final?.labels?.stage
   if (stages.at(-1) !== last) yield breach("labelLast", `${run.key} has ${last}, and its follower ${stages.at(-1)}`)
-  if (setsLabelsAfterFailure(run)) return
-  // An added step sets its label late, and the body then repeats those that follow it.
-  const isAddedLate = run.works.some(({ step }) => step.labels === true && step.change === "added")
-  if (!isAddedLate && !hasStepBeforeLabels(run) && new Set([undefined, ...stages]).size <= stages.length) {
+  if (new Set([undefined, ...stages]).size <= stages.length) {
     yield breach("labelBack", `${run.key} has had the labels ${stages.join(", ")}`)
   }
   // Other code may set them in another order.
@@ -33,26 +30,6 @@ export function* check(run: Facts): Breaches {
   const isAllowed = settings.some((each) => each.value === last && (each === sure || !each.isSure))
   if (!isAllowed && last !== sure?.value) yield breach("labelLast", `${run.key} has ${last}, and not ${sure?.value}`)
 }
-
-/** A step beside a failure ends first. The body then comes to that failure again, and sets the labels that lie just before it. */
-const setsLabelsAfterFailure = (run: Facts): boolean =>
-  run.visits.some(({ begun, op, pass: { ended } }) =>
-    op.kind === "label" && ended?.isOk === false && ended.millis === begun.millis &&
-    run.works.some((work) => work.step.labels === true && work.begun.order > ended.order)
-  )
-
-/** A label is no record. So an added step may work before labels that the old code has set last, apart from those within steps. */
-const hasStepBeforeLabels = (run: Facts): boolean =>
-  run.works.some(({ step }) => step.change?.startsWith("added") === true) &&
-  run.visits.some(({ begun, op, pass }) => {
-    if (op.kind !== "label" || pass.release !== "first") return false
-    const later = pass.visits.filter((visit) => visit.begun.order > begun.order)
-    const result = later.find(({ ended, op }) => op.kind === "step" && op.labels !== true && ended)?.ended
-    // Only a label behind a later result stores that the run has passed this one.
-    return !later.some(({ begun, op }) =>
-      begun.order > (result?.order ?? Infinity) && (op.kind === "label" || (op.kind === "step" && op.labels))
-    )
-  })
 
 /** Without those that a replay repeats. The earliest comes first. */
 const settingsOf = (run: Facts): Array<Setting> => {

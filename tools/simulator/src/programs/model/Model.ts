@@ -7,7 +7,7 @@ import * as Events from "./Events.ts"
 import { familyOf } from "./Facts.ts"
 import * as Labels from "./Labels.ts"
 import * as Limits from "./Limits.ts"
-import * as Plain from "./Plain.ts"
+import * as Exact from "./Exact.ts"
 import * as RepeatedEvents from "./RepeatedEvents.ts"
 import * as Results from "./Results.ts"
 import type { Breach, Breaches } from "./Rules.ts"
@@ -34,7 +34,8 @@ const parts = [
   Deploys,
   Endings,
   Undos,
-  Plain,
+  Exact,
+
   Contract
 ]
 

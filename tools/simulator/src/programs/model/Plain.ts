@@ -1,46 +1,15 @@
 /**
  * A plain interpreter: one operation after the other, without a journal. It takes from the history only what comes from outside the run:
- * events, the results of children, and the answers of `since`. It does not judge a round in which lanes race or fail.
+ * events, the results of children, and the answers of `since`.  Where lanes race or fail, the outcome is open, and all work that follows is possible.
  */
 import type { Pass } from "../execution/History.ts"
 import type { Block, Op } from "../language/Program.ts"
-import * as Releases from "../language/Releases.ts"
-import type { Facts } from "./Facts.ts"
 import { valueOfStep } from "./Results.ts"
-import { breach, type Breaches } from "./Rules.ts"
 
-type Outcome = ReadonlyArray<string> | "fails" | "open"
-
-export function* check(run: Facts): Breaches {
-  const { final, history, key } = run
-  const isStopped = run.stopMillis < Infinity && final?.status !== "completed"
-  const pass = run.realPasses.findLast(({ ended, round }) => round === run.lastRound && ended !== undefined)
-  if (
-    pass === undefined || isStopped || run.restarts > 0 || (final?.status !== "completed" && final?.status !== "failed")
-  ) return
-  if (pass.visits.some((visit) => run.mayHaveOtherRecord(visit))) return
-  const interpreter = new Interpreter(pass)
-  const outcome = interpreter.block(Releases.of(run.script.body, pass.release), "")
-  if (outcome === "open") return
-  const actual = final.status === "failed" ? "fails" : String(final.result)
-  if (actual !== String(outcome)) {
-    yield breach("plain", `${key} gives ${actual}, and the interpreter ${String(outcome)}`)
-  }
-  const prefix = `${key}/${pass.round}/`
-  const undoing = new Set(run.visits.filter(({ isUndo }) => isUndo).map(({ address }) => address))
-  const done = new Set(
-    [...run.works.map(({ visit }) => visit.address), ...history.tally]
-      .filter((address) => address.startsWith(prefix) && !undoing.has(address))
-      .map((address) => address.slice(prefix.length))
-  )
-  const missing = [...interpreter.done.difference(done)]
-  const extra = run.hasChanges ? [] : [...done.difference(interpreter.done)]
-  if (missing.length > 0) yield breach("plain", `${key} has left out ${missing.join(", ")}`)
-  if (extra.length > 0) yield breach("plain", `${key} has also done ${extra.join(", ")}`)
-}
+export type Outcome = ReadonlyArray<string> | "fails" | "open"
 
 /** Interprets one pass, and collects the operations that it has done. */
-class Interpreter {
+export class Interpreter {
   /** The paths of the steps, calls and sends. */
   readonly done = new Set<string>()
   private readonly pass: Pass
@@ -101,6 +70,8 @@ class Interpreter {
         return this.block([op.work], turns)
       case "label":
       case "busy":
+      case "fetch":
+      case "bytes":
         return []
       case "fail":
       case "throw":

@@ -22,8 +22,8 @@ export function* check(run: Facts): Breaches {
   const recorded = run.final.steps.flatMap(({ kind, value }) => kind === "event" ? value ?? [] : [])
   const takers = waits.filter((wait) => sent.some(({ value }) => value === valueOf(wait)))
     .sort((one, other) => one.ended!.order - other.ended!.order)
-  // A restart gives the events of its round back. So only the journal shows who has them in the end.
-  const taken = run.restarts > 0 ? recorded : byAddress(takers).map(([first]) => valueOf(first!))
+  // A restart gives the events of its round back, and a breach that of its turn. So only the journal shows who has them in the end.
+  const taken = run.restarts > 0 || run.hasBreach ? recorded : byAddress(takers).map(([first]) => valueOf(first!))
   const all = [...taken, ...unread]
   // The body may end during the commit of a wait that it does not wait for.
   const hasLeftWait = waits.some((wait) =>

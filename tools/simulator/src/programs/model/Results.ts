@@ -1,8 +1,8 @@
 /** The rules for what a body gets from its operations. Source: `workflows.md`, "Replays". */
 import type { Visit } from "../execution/History.ts"
 import { errorCode } from "../execution/Service.ts"
-import { isLeaf, opsOf, type Step } from "../language/Program.ts"
-import { byAddress, commitMillis, type Facts, isInParallel, jumps, type Seen, titleOf } from "./Facts.ts"
+import { isLeaf, type Step, changeOf } from "../language/Program.ts"
+import { byAddress, commitMillis, type Facts, jumps, type Seen, titleOf } from "./Facts.ts"
 import { breach, type Breaches } from "./Rules.ts"
 
 /** No handover takes as long. */
@@ -15,7 +15,11 @@ export function* check(run: Facts): Breaches {
   if (run.restarts === 0) {
     for (const visits of byAddress(run.seen)) yield* [...replays(run, visits), ...duration(run, visits[0]!)]
   }
-  const tokens = new Set(run.realPasses.map(({ token }) => token))
+  const tokens = new Set(
+    run.realPasses.filter((pass) => !run.hasBreach || run.works.some(({ visit }) => visit.pass === pass)).map((
+      { token }
+    ) => token)
+  )
   if (tokens.size > 1) {
     yield breach("payload", `the generated default of ${run.key} was ${[...tokens].join(", and then ")}`)
   }
@@ -38,7 +42,7 @@ const isAllowed = (run: Facts, visit: Seen): boolean => {
     if (op.trouble === "breaks and fails") return !isOk
     return op.trouble?.startsWith("declines") ? text === `failure ${path}` : isOk && value === valueOfStep(op)
   }
-  if (isLeaf(op) && isOk && value === "another result") return run.mayHaveOtherRecord(visit)
+  if (isLeaf(op) && isOk && value === "another result") return false
   if (op.kind === "execute") {
     const { final, restarts } = run.family[op.run]!
     if (restarts > 0) return true
@@ -53,8 +57,14 @@ export const valueOfStep = ({ value }: Step): string =>
 
 function* replays(run: Facts, visits: ReadonlyArray<Seen>): Breaches {
   const first = visits[0]!
-  if (!isLeaf(first.op) && first.op.kind !== "since" && run.hasChanges) return
-  if (!isLeaf(first.op) && mayLetLoserWin(run, visits)) return yield* afterLoser(run, first)
+  // A wait whose turn is dropped has taken nothing.
+  if (first.op.kind === "wait" && run.hasBreach) return
+
+  if (!isLeaf(first.op) && first.op.kind !== "since" && (run.hasChanges || run.isMended)) return
+  // To find compensations, the older release lets the loser of a race win a replay.
+  if (!isLeaf(first.op) && !run.isAsync && visits.some(({ pass }) => pass.isOlder)) return
+  yield* afterLoser(run, first)
+
   // The text of a defect may lose its class in the journal.
   const textOf = ({ ended: { text } }: Seen) => text.startsWith("unexpected") ? "unexpected" : text
   const other = visits.find((visit) => textOf(visit) !== textOf(first))
@@ -63,18 +73,9 @@ function* replays(run: Facts, visits: ReadonlyArray<Seen>): Breaches {
   }
 }
 
-/** A run that has failed may let the loser of a race end, so that it can be undone. Source: `undo.md`, "With Effect". */
-const mayLetLoserWin = (run: Facts, visits: ReadonlyArray<Seen>): boolean =>
-  !run.isAsync && visits.some(({ pass }) => pass.ended?.isOk === false) &&
-  ((visits[0]!.pass.ended?.isOk === false && visits.some(hasFailedBody)) ||
-    run.visits.some((visit) =>
-      isInParallel(visit) && (visit.op.kind === "compensated" || (visit.op.kind === "sleep" && visit.op.isTimeout))
-    ))
-
-/** The steps that such a failure interrupts end first, also without a compensation in sight. So does a loser whose branch fails. */
 const hasFailedBody = ({ ended, pass }: Seen): boolean => !ended.isOk && pass.ended?.isOk === false
 
-/** Such a replay only adds compensations. Nothing works after a race that has failed its body. */
+/** A late result only adds compensations. Nothing works after a race that has failed its body. */
 function* afterLoser(run: Facts, race: Seen): Breaches {
   if (race.op.kind !== "race" || !hasFailedBody(race)) return
   const follows = (visit: Visit): boolean =>
@@ -96,8 +97,9 @@ function* duration(run: Facts, visit: Seen): Breaches {
     : undefined
   const from = run.firstVisit(visit).begun.millis
   if (millis === undefined || run.has(jumps, from - commitMillis, ended.millis)) return
-  if (followsSkippedWait(run, visit)) return
-  // Nothing shows whether an earlier pass was real.
+
+  // The older release does not store each sleep, so an added one looks like an old one.
+  if ((changeOf(op) !== undefined && run.passes[0]!.isOlder) || run.isMended) return
   const last = Math.min(
     ...run.visits.filter(({ address }) => address === visit.address).map(({ ended }) => ended?.millis ?? Infinity)
   )
@@ -108,13 +110,3 @@ function* duration(run: Facts, visit: Seen): Breaches {
     yield breach("sleep", `${titleOf(visit)} of ${millis} ms has lasted ${Math.round(ended.millis - from)} ms`)
   }
 }
-
-/** The waits for one event are numbered. If an added branch skips one, the next gets its record. See "Steps that share a name". */
-const followsSkippedWait = (run: Facts, { op, pass }: Visit): boolean =>
-  op.kind === "wait" && pass.release === "next" &&
-  pass.visits.some(({ op: branch }) =>
-    branch.kind === "branch" && branch.test.change === "added" && branch.test.value === true &&
-    opsOf(branch.otherwise).some((skipped) =>
-      skipped.kind === "wait" && skipped.event === op.event && run.visits.some((old) => old.op.id === skipped.id)
-    )
-  )

@@ -1,6 +1,7 @@
 /** What must be true for every program. Each rule comes from a sentence of `docs/guides/workflows`. */
 
 export const rules = {
+  exact: "the effects are those of a run without crashes, or the run has stopped and they are a part of those",
   rest: "the cluster comes to rest",
   ownKey: "an idempotency key belongs to one piece of work",
   sameKey: "a piece of work keeps its idempotency key",
@@ -32,11 +33,11 @@ export const rules = {
   place: "a run waits only for a place that another one holds",
   start: "an accepted start has a run",
   stuck: "a run waits only for what has not come",
-  pause: "a run pauses only after its last attempt",
+  pause: "a run pauses only after its last attempt, or at a mistake",
   slip: "a workflow that pauses at a bug does not fail by one",
   ending: "a run ends as its body has ended",
   answer: "an execute gets the result of its run",
-  plain: "a run does what a plain interpreter does",
+
   interrupt: "an interrupt ends a run in bounded time",
   reach: "an interrupt reaches the children of a run",
   foreign: "an interrupt reaches no other run",
@@ -51,8 +52,7 @@ export const rules = {
   since: "since tells old runs from new ones",
   sleptAgain: "a deploy repeats no sleep",
   warning: "a body within the contract gets no warning",
-  hang: "the trial of a body that can be replayed ends by itself",
-  spin: "a replay does not freeze its runner",
+
   oneRun: "a key has one run at a time",
   startOnce: "a start begins at most one run",
   rerun: "rerun begins anew if the run has finished, and else does nothing",

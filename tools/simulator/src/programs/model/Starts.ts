@@ -227,6 +227,12 @@ function* endings({ history: { keys, requests, series, status } }: Key): Breache
   if (status !== undefined && status !== "completed" && status !== "failed") {
     yield breach("settled", `its run is ${status}`)
   }
-  const left = keys.filter((key) => series.isBrief || status === undefined || key.includes("/start/"))
+  // An event for a key without a run waits for 30 days.
+  const mayWait = (key: string): boolean =>
+    requests.some(({ kind }) => kind === "emit") && /\/(?:Queued|head)\//.test(key) &&
+    series.takes === 0
+  const left = keys.filter((key) =>
+    (series.isBrief || status === undefined || key.includes("/start/")) && !mayWait(key)
+  )
   if (left.length > 0) yield breach("leftover", `the store still has ${left.join(", ")}`)
 }

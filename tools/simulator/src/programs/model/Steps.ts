@@ -2,9 +2,18 @@
 import type { Work } from "../execution/History.ts"
 import * as Service from "../execution/Service.ts"
 import * as Names from "../language/Names.ts"
-import { byAddress, commitMillis, crashes, type Facts, isInParallel, jumps, stops, titleOf } from "./Facts.ts"
+import {
+  ancestorsOf,
+  byAddress,
+  commitMillis,
+  crashes,
+  type Facts,
+  isInParallel,
+  jumps,
+  stops,
+  titleOf
+} from "./Facts.ts"
 import { breach, type Breaches } from "./Rules.ts"
-import { signalOf } from "./Stops.ts"
 
 /** A stop waits 15 s for a step. */
 const stopMillis = 14_000
@@ -20,9 +29,8 @@ export function* check(run: Facts): Breaches {
     yield* keys(run, works)
     if (run.restarts === 0) yield* repeats(run, works)
   }
-  // A blocked run has a trial from time to time, with a replay for each sample.
-  // One with a promise outside its steps wakes once a minute while the date of its last result lies in the future.
-  if (run.passes.length > passesMax * (run.hasChanges || run.has(jumps) ? 10 : 1)) {
+  // A blocked run is replayed from time to time.
+  if (run.passes.length > passesMax * (run.hasChanges ? 10 : 1)) {
     yield breach("bounded", `${run.key} has begun its body ${run.passes.length} times`)
   }
   yield* messages(run)
@@ -30,18 +38,13 @@ export function* check(run: Facts): Breaches {
 }
 
 function* keys(run: Facts, works: ReadonlyArray<Work>): Breaches {
-  const { step, undoes, visit } = works[0]!
+  const { undoes, visit } = works[0]!
   const own = new Set(works.map(({ key }) => key))
   const other = run.history.works.find((work) => own.has(work.key) && !works.includes(work))
   if (other !== undefined) {
     yield breach("ownKey", `${titleOf(visit)} and ${titleOf(other.visit)} have the key ${other.key}`)
   }
-  // The new code cannot know of an attempt that was cut off before it was recorded.
-  const isUnknown = step.change?.startsWith("renamed") && step.undo === undefined &&
-    works.some(({ ended }) =>
-      ended === undefined || ended.how === "aborted" || run.has(crashes, ended.millis, ended.millis + commitMillis)
-    )
-  if (own.size > 1 + run.restarts && !isUnknown) {
+  if (own.size > 1 + run.restarts) {
     yield breach("sameKey", `${undoes === undefined ? "" : "the undo of "}${titleOf(visit)} has had ${own.size} keys`)
   }
 }
@@ -93,13 +96,13 @@ function* messages(run: Facts): Breaches {
   const { tally } = run.history
   for (const visit of byAddress(run.visits).map(([first]) => first!)) {
     const count = tally.filter((address) => address === visit.address).length
-    if (count > 1 + run.restarts + Number(run.mayHaveOtherRecord(visit, /the payload of another/))) {
+    if (count > 1 + run.restarts) {
       yield breach("message", `${titleOf(visit)} has taken effect ${count} times`)
     }
   }
   for (const visit of run.seen) {
     const isConfirmed = (visit.op.kind === "call" || visit.op.kind === "send") && visit.ended.isOk
-    if (isConfirmed && !tally.includes(visit.address) && !run.mayHaveOtherRecord(visit)) {
+    if (isConfirmed && !tally.includes(visit.address)) {
       yield breach("message", `${titleOf(visit)} has had no effect`)
     }
   }
@@ -115,8 +118,11 @@ function* begun(run: Facts): Breaches {
     if (run.stopMillis < ended.millis + commitMillis) continue
     for (const visit of pass.visits.filter(({ begun }) => begun.order < ended.order)) {
       const { address, op } = visit
+      // The loser of a race need not begin.
+      if (ancestorsOf(visit).some(({ op }) => op.kind === "race" || op.kind === "any")) continue
+
       const isMissing = op.kind === "step"
-        ? !op.isLimited && signalOf(run, visit) === undefined &&
+        ? !op.isLimited &&
           !run.works.some((work) => work.visit.address === address)
         : op.kind === "call" || op.kind === "send"
         ? !tally.includes(address)

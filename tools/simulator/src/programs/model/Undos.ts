@@ -12,6 +12,7 @@ import {
   titleOf
 } from "./Facts.ts"
 import { breach, type Breaches } from "./Rules.ts"
+import type { Compensated } from "../language/Program.ts"
 
 export function* check(run: Facts): Breaches {
   for (const { undoes, visit } of run.undos) {
@@ -85,24 +86,18 @@ function* compensation(run: Facts, visits: ReadonlyArray<Visit>): Breaches {
     inner.some(({ ended, isUndo, op }) =>
       isUndo && ended !== undefined && (!ended.isOk || op.id === compensation.at(-1)!.id)
     )
-  const isReplaced = run.mayHaveOtherRecord(inner[0]!) &&
-    visits.flatMap(ancestorsOf).some(({ op }) => op.kind === "branch" && op.test.change === "added")
-  if (hasSucceeded && !hasEnded && !isKilled(run) && !isReplaced && !isInterruptedInGap(run, visits)) {
+  if (hasSucceeded && !hasEnded && !isKilled(run) && !isUnreached(run, visit.op)) {
     yield breach("undone", `${run.key} has failed, and has not run the compensation of ${titleOf(inner[0]!)}`)
   }
 }
 
-/** "If the program itself interrupts the branch, the log names the step." Source: `workflow-rules/outside.md`. */
-const isInterruptedInGap = (run: Facts, visits: ReadonlyArray<Visit>): boolean => {
-  const { address, op } = visits[0]!
-  if (op.kind !== "compensated" || !op.hasGap) return false
-  const failures = (pass: Visit["pass"]) => pass.visits.filter(({ ended }) => ended?.isOk === false)
-  const results = run.seen.filter(({ isUndo, parent }) => !isUndo && parent?.address === address)
-  return run.chronicle.log.some(({ text }) =>
-    text.includes("interrupted at a lock, a queue or a promise") && Names.isIn(text, run.key)
-  ) &&
-    results.some(({ ended, pass }) => failures(pass).some((failure) => failure.ended!.order > ended.order))
-}
+/** An operator has resumed the run without that compensation, or the log names one that a promise has held back. */
+const isUnreached = (run: Facts, { hasGap, isForked }: Compensated): boolean =>
+  run.chronicle.log.some(({ text }) =>
+    Names.isIn(text, run.key) &&
+    ((isForked && /is paused.*(of another fiber|lacks a compensation)/.test(text)) ||
+      (hasGap && text.includes("run.undo behind that")))
+  )
 
 /** "If the run fails at once, the steps beside the failure end first." This holds for a healthy step that no race can cut off. */
 const mustEnd = (run: Facts, visit: Visit): boolean =>

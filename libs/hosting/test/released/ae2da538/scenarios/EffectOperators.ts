@@ -132,7 +132,8 @@ const parcels: Scenarios = {
     effect: ({ activity, deploy }) => {
       const audited = Effect.tap(
         activity("pay"),
-        Effect.promise(() => new Promise((done) => setTimeout(done, deploy === 2 ? 1 : 100)))
+        // Deploy 3 has removed the promise, as the changelog asks.
+        deploy === 3 ? Effect.void : Effect.promise(() => new Promise((done) => setTimeout(done, 1)))
       )
       const pay = Workflow.withCompensation(audited, () => Effect.ignore(activity("refund")))
       return Effect.as(Effect.all([pay, Effect.flatMap(awaited("go"), Effect.fail)], { concurrency: 2 }), "paid")

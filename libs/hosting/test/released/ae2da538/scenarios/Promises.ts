@@ -1,12 +1,13 @@
-/** Bodies that await promises outside of their steps. In deploy 3, those end in another order. */
+/** Bodies that await promises outside of their steps. Deploy 3 has removed those waits, as the changelog asks. */
 import { Failure } from "@dkv/hosting/promise"
 import { setTimeout as sleep } from "node:timers/promises"
 import { Ledger } from "../../b9ff28db/Actors.ts"
 import type { Deploy } from "../../serve/Scenario.ts"
 import { go, type Scenario, type Scenarios, startAndWait } from "../Scenario.ts"
 
-/** It is short in deploy 2 if it `isFirst`, and in deploy 3 otherwise. */
-const audit = (deploy: Deploy, isFirst: boolean): Promise<void> => sleep(isFirst === (deploy === 2) ? 1 : 100)
+/** It is short in deploy 2 if it `isFirst`. */
+const audit = (deploy: Deploy, isFirst: boolean): Promise<void> =>
+  deploy === 3 ? Promise.resolve() : sleep(isFirst === (deploy === 2) ? 1 : 100)
 
 /** Deploy 2 adds the undo of `a` last, and has begun it. */
 const refundsBoth = (pause: (deploy: Deploy, item: string) => unknown): Scenario => ({
@@ -32,7 +33,7 @@ export const promises: Scenarios = {
   "calls behind promises": {
     async body({ deploy, run, wait }) {
       // Both calls of deploy 2 have begun before the first one has ended.
-      const shared = sleep(1)
+      const shared = audit(deploy, true)
       const counts = await Promise.all(["first", "second"].map(async (line) => {
         await (deploy === 2 ? shared : audit(deploy, line === "first"))
         return run.call(Ledger, run.key).note(line)

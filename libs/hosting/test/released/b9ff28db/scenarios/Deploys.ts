@@ -34,7 +34,7 @@ export const deploys: Readonly<Record<string, Scenario>> = {
   "added steps": {
     async body(tools) {
       const results = [await tools.step("reserve")]
-      if (tools.deploy >= 3) results.push(await tools.step("score"))
+      if (tools.deploy >= 3 && await tools.run.since("score")) results.push(await tools.step("score"))
       if (tools.deploy >= 2) results.push(await tools.step("check"))
       results.push(await tools.step("pay"))
       await waitTwice(tools)
@@ -42,8 +42,8 @@ export const deploys: Readonly<Record<string, Scenario>> = {
     },
     script: { 1: begin, 2: [replay], 3: [end] },
     stored: ["suspended", "reserve, pay, check"],
-    work: "score",
-    outcome: `completed: "reserve@1 score@3 check@2 pay@1"`
+    work: "",
+    outcome: `completed: "reserve@1 check@2 pay@1"`
   },
   "an added step that is undone": {
     async body(tools) {

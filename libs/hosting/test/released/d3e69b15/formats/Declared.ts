@@ -23,7 +23,7 @@ interface Struct {
   readonly fields: Map<string, { readonly part: string; readonly shape: Shape }>
 }
 
-const sources = import.meta.resolve("@dkv/runtime")
+const sources = new URL("../..", import.meta.resolve("@dkv/runtime"))
 
 /** The declared parts of the record types, and which of them the checked values have had. */
 export class Declared {
@@ -63,6 +63,9 @@ export class Declared {
     const { module, program } = parse(file)
     const from = module.staticImports.find(({ entries }) => entries.some(({ localName }) => localName.value === first))
       ?.moduleRequest.value
+    if (from?.startsWith("@dkv/shards/")) {
+      return this.named(new URL(`shards/src/${from.slice(12)}.ts`, sources), second ?? first)
+    }
     if (from !== undefined) return from.startsWith(".") ? this.named(new URL(from, file), second ?? first) : any
     const own = `${basename(file.pathname, ".ts")}.${name}`
     for (const node of declarationsOf(program)) {

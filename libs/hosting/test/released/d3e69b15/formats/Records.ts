@@ -35,7 +35,7 @@ export type Typed = readonly [type: Name, value: unknown]
 // oxlint-disable-next-line typescript/no-explicit-any -- a test reads the JSON as it is
 type Json = any
 
-export const journal = "workflows/journal/Format.ts"
+export const journal = "workflows/src/journal/Format.ts"
 
 /** The values of a record that have a declared type. Undefined for a key that this file does not know. */
 export const typedValuesOf = ({ key, text }: Written): ReadonlyArray<Typed> | undefined => {
@@ -51,7 +51,7 @@ const ofRequest = (row: Json): ReadonlyArray<Typed> => {
   const parent = tag === "parent" ? payload : Object.entries(payload ?? {}).find(([name]) => name.startsWith("~"))?.[1]
   return [
     ...is(journal, "Row")(row),
-    ...tag === "send" ? is("storage/encoding/Message.ts", "Message")(payload) : [],
+    ...tag === "send" ? is("shards/src/storage/encoding/Message.ts", "Message")(payload) : [],
     ...tag === "deferred" ? is(journal, "Event")(payload) : [],
     ...payload?.name === "dkv/Restart" ? is(journal, "Restart")(payload.exit.value) : [],
     ...parent ? is(journal, "Reference")(Struct.omit(parent, ["detached"])) : [],
@@ -76,21 +76,21 @@ const ofReplies = (record: Json): ReadonlyArray<Typed> => [
 const byKey: ReadonlyArray<readonly [key: RegExp, typesOf: (value: Json) => ReadonlyArray<Typed>]> = [
   [/^(?:request|shard)\//, ofRequest],
   [/^reply\//, ofReplies],
-  [/^state\//, is("storage/encoding/State.ts", "Stored")],
-  [/^result\//, is("storage/encoding/Message.ts", "Outcome")],
-  [/^timer\//, is("delivery/outbox/NamedTimers.ts", "Pointer")],
+  [/^state\//, is("shards/src/storage/encoding/State.ts", "Stored")],
+  [/^result\//, is("shards/src/storage/encoding/Message.ts", "Outcome")],
+  [/^timer\//, is("shards/src/delivery/outbox/NamedTimers.ts", "Pointer")],
   [/^journal\//, (lines) => lines.flatMap((line: Json) => line.slice(5).flatMap(is(journal, "Entry")))],
-  [/^start\//, is("workflows/starts/StartRequests.ts", "Stored")],
-  [/^finished\//, is("storage/Records.ts", "Finished")],
+  [/^start\//, is("workflows/src/starts/StartRequests.ts", "Stored")],
+  [/^finished\//, is("shards/src/storage/Records.ts", "Finished")],
   [/^ended\//, is(journal, "Ended")],
-  [/^limit\/[^/]+$/, is("workflows/journal/Limiter.ts", "State")],
-  [/^limit\//, is("storage/Layout.ts", "Address")],
-  [/^output\//, ({ output }) => is("streams/Format.ts", "Index")(output)],
-  [/^stream\//, is("streams/Format.ts", "Chunk")],
-  [/^discarded\//, is("storage/Records.ts", "Range")],
-  [/^disks$/, is("storage/space/DiskLimit.ts", "Disks")],
-  [/^notice\//, is("storage/Records.ts", "Notice")],
-  [/^runner\//, is("placement/Registry.ts", "Entry")],
+  [/^limit\/[^/]+$/, is("workflows/src/journal/Limiter.ts", "State")],
+  [/^limit\//, is("shards/src/storage/Layout.ts", "Address")],
+  [/^output\//, ({ output }) => is("shards/src/streams/Format.ts", "Index")(output)],
+  [/^stream\//, is("shards/src/streams/Format.ts", "Chunk")],
+  [/^discarded\//, is("shards/src/storage/Records.ts", "Range")],
+  [/^disks$/, is("shards/src/storage/space/DiskLimit.ts", "Disks")],
+  [/^notice\//, is("shards/src/storage/Records.ts", "Notice")],
+  [/^runner\//, is("shards/src/placement/Registry.ts", "Entry")],
   // These are empty, or have a string, a number, or JSON that a schema checks when it is read.
   [
     /^(?:run|label|removed|retention|suspect|in-use|lock|machine|caller|exposed|relay)\/|^(?:settings|runs-are-listed)$/,

@@ -1,0 +1,141 @@
+/** The driver of an async body, or of one of its compensations. Such a function may move only in the turns of its run. */
+// @effect-diagnostics asyncFunction:off
+import { Context, type Effect, Exit, Scheduler } from "effect"
+import * as AsyncContexts from "@dkv/shards/base/AsyncContexts"
+import type { AsyncDriver } from "@dkv/workflows/body/AsyncDriver"
+import type { Body } from "@dkv/workflows/body/Body"
+import { textOf } from "@dkv/workflows/turns/Surroundings"
+import { Bridge, current, type End, type Owner } from "./Bridge.ts"
+import { MissingAwaits } from "./checks/MissingAwaits.ts"
+import type { Failure } from "./Failure.ts"
+import type { OperationPromise } from "./OperationPromise.ts"
+import { LostEvents } from "./races/LostEvents.ts"
+
+export class BodyBridge extends Bridge implements AsyncDriver {
+  override readonly body: Body
+  readonly awaits: MissingAwaits
+  /** The code of dkv that the function calls is part of the body too. */
+  private readonly inner: AsyncContexts.Code
+  private ownLostEvents: LostEvents | undefined
+  private hasFailed = false
+
+  constructor(owner: Owner, context: Bridge["context"], onEnd: End<Failure>, body: Body) {
+    super(owner, context, onEnd)
+    this.body = body
+    this.inner = { body }
+    this.awaits = new MissingAwaits(owner, context)
+    body.driver = this
+  }
+
+  /** Made when the function first races, or waits for an event. */
+  get lostEvents(): LostEvents {
+    return this.ownLostEvents ??= new LostEvents(this.body)
+  }
+
+  onRest(): string | undefined {
+    return this.ownLostEvents?.onRest()
+  }
+
+  unread(): ReadonlyArray<string> {
+    return this.ownLostEvents?.beforeNextRound() ?? []
+  }
+
+  /** Ends an operation whose result the function no longer wants. */
+  withdraw(operation: OperationPromise<unknown>): void {
+    if (!this.isOver && this.open.delete(operation) && !operation.isSettled) this.apart(operation.cancel!)
+  }
+
+  /**
+   * The end of the function would cut off the work that it has left. That is right for the loser of a race, and pauses the run otherwise:
+   *
+   *     guests.forEach(async (guest) => await run.step("mail", …)); return
+   */
+  override async complete(): Promise<void> {
+    if (!this.mayOperate()) return
+    const isOpen = ({ isSettled, kind }: OperationPromise<unknown>): boolean => kind === "work" && !isSettled
+    let left = this.open.values().find((one) => isOpen(one) && one.name !== undefined && !one.isHandled)
+    if (left === undefined) {
+      await super.complete()
+      if (this.ownLostEvents?.hasPendingLoser === true) return
+      left = this.open.values().find((one) => isOpen(one) && !one.hasLost && !one.consumers.isAbandoned)
+    }
+    if (left !== undefined) this.body.surroundings.breach ??= textOf(this.awaits.lineOf(left), leftStep(left.name))
+  }
+
+  /** Waits until each branch has the results of its work. */
+  settle(): Promise<void> {
+    for (const operation of this.open) operation.leave()
+    return this.follow((operation) => Promise.allSettled([operation]))
+  }
+
+  /** Returns false if the function may not add a compensation now. */
+  mayUndo(): boolean {
+    const { exit, outcome } = this.body
+    if (this.isOver && exit?._tag === "Failure" && outcome?._tag === "Finished") this.warn(lateUndo, true)
+    // A foreign promise may end while the run is undone.
+    return this.body.isInTurn() && this.mayOperate()
+  }
+
+  /** A line needs no turn. */
+  override log(line: Effect.Effect<void, never, unknown>): void {
+    const context = Context.add(this.context(), Scheduler.Scheduler, this.body.dependencies.pacing)
+    AsyncContexts.as(AsyncContexts.other, () => this.fork(line, () => {}, context))
+  }
+
+  protected override apart<A>(code: () => A): A {
+    return AsyncContexts.as(this.inner, code)
+  }
+
+  protected override mayOperate(): boolean {
+    // The loser of a race may go on after the end of the function.
+    if ((this.isOver && this.body.outcome === undefined) || !this.body.isInTurn()) return false
+    this.ownLostEvents?.onEffect()
+    return true
+  }
+
+  /** A body that leaves the memory must not run its `catch` and `finally`, so its promises stay pending. */
+  protected override cutOff(operation: OperationPromise<unknown>): void {
+    operation.onAwait = () => this.refuseAwait(operation)
+  }
+
+  protected override onSettled(operation: OperationPromise<unknown>, isSuccess: boolean): void {
+    super.onSettled(operation, isSuccess)
+    if (operation.kind === "wait") this.lostEvents.onWaitEnded(operation)
+  }
+
+  /** After a failure, the other branches of the body get the results of their work, and so add their compensations. */
+  protected override end(exit: Exit.Exit<unknown, Failure>): void {
+    if (this.hasFailed || (this.isOver && this.body.outcome === undefined) || !this.body.isInTurn()) return
+    if (Exit.isSuccess(exit) || this.body.state.isUndoing) return super.end(exit)
+    this.hasFailed = true
+    this.apart(() => this.onEnd(exit))
+  }
+
+  /**
+   * A compensation awaits a promise that will stay pending. It has nothing to take back then, and the next one follows:
+   *
+   *     The body asks for "book", and adds a compensation that awaits the booking. An interrupt comes before "book" begins.
+   */
+  private refuseAwait({ name }: OperationPromise<unknown>): void {
+    const waiter = current()
+    if (waiter === this || waiter?.owner !== this.owner || waiter.isOver) return
+    if (!(waiter instanceof BodyBridge)) return waiter.fail(new Error(lateAwait))
+    waiter.warn(skippedUndo(name), true)
+    waiter.end(Exit.void)
+  }
+}
+
+const lateAwait = "it awaits work of the body, which has ended: await that before run.undo"
+
+const skippedUndo = (name: string | undefined): string =>
+  `ends a compensation early, because that awaits ${
+    name === undefined ? "work of the body" : `the step "${name}"`
+  }, which has no result. The other compensations go on`
+
+const lateUndo =
+  "has stopped while a branch awaited something that is no step, so the run.undo behind that has no effect. " +
+  "Undo its work by hand, and call run.undo directly after that work"
+
+const leftStep = (name: string | undefined): string =>
+  `ends while ${name === undefined ? "a call or a child" : `the step "${name}"`} has no result: await that first. ` +
+  "A loop needs for…of or Promise.all, because forEach does not wait"

@@ -1,0 +1,363 @@
+/** Effect's `WorkflowEngine`. Within a run, its calls become steps of the journal. Elsewhere they are requests to the store. */
+import type { Start } from "./journal/StartBatches.ts"
+import { type Cause, Context, Duration, Effect, Exit, Fiber, Option, Pull, Result, Schedule, type Scope } from "effect"
+import { ClusterSchema, Entity, type EntityId } from "effect/cluster"
+import { type Activity, Workflow, WorkflowEngine } from "effect/workflow"
+import * as Spans from "@dkv/shards/base/Spans"
+import * as Limits from "@dkv/shards/base/Limits"
+import type { Subscribe, Subscription } from "@dkv/shards/delivery/ReplyWatch"
+import { persistently, untilAnswered } from "@dkv/shards/base/Retries"
+import * as Reserve from "@dkv/shards/storage/space/Reserve"
+import * as Changes from "@dkv/shards/storage/Changes"
+import { orPersistenceError, persistenceError } from "@dkv/shards/storage/Commits"
+import type { Address } from "@dkv/shards/storage/Layout"
+import { type Body, Current, type Definition, nothing } from "./body/Body.ts"
+import * as RunIds from "./body/RunIds.ts"
+import { Within } from "./body/Task.ts"
+import { RepeatedRequests } from "./RepeatedRequests.ts"
+import * as Exits from "./journal/Exits.ts"
+import * as Format from "./journal/Format.ts"
+import * as RunRequests from "./journal/RunRequests.ts"
+import type { Rule } from "./journal/LimitRules.ts"
+import { TermsOf } from "./owner/Admission.ts"
+import * as StartWithOptions from "./starts/StartWithOptions.ts"
+import * as OfferedStart from "./starts/OfferedStart.ts"
+import * as Activities from "./steps/Activities.ts"
+import * as Children from "./steps/Children.ts"
+import * as Emitting from "./steps/Emitting.ts"
+import { StoreOfRun } from "./steps/QueueOffers.ts"
+import * as Steps from "./steps/Steps.ts"
+import { inRun, match, once, read } from "./steps/ActorSteps.ts"
+import * as WaitSteps from "./steps/WaitSteps.ts"
+import { CallingUser } from "@dkv/shards/base/CallingUser"
+import { InWorker } from "@dkv/shards/storage/space/Overdraft"
+import * as KeptFrames from "./body/KeptFrames.ts"
+import * as Globals from "./turns/Globals.ts"
+import * as AsyncContexts from "@dkv/shards/base/AsyncContexts"
+
+type Engine = WorkflowEngine.WorkflowEngine["Service"]
+
+export interface Parts extends StartWithOptions.Parts, Children.Parts {
+  readonly start: Start
+  readonly offer: OfferedStart.Offer
+  readonly subscribe: Subscribe
+  readonly register: (definition: Definition) => Effect.Effect<void, never, Scope.Scope>
+}
+
+type Execution = Parameters<Engine["execute"]>[1]
+
+interface OwnParts extends Parts {
+  readonly duplicates: RepeatedRequests<Ended>
+}
+
+/** A result, and the start of the run that has given it. */
+interface Ended {
+  readonly exit: Exits.Json
+  readonly run: Pick<Format.Row["envelope"], "address" | "requestId">
+}
+
+export const make = (given: Parts): Engine => {
+  const parts: OwnParts = { ...given, duplicates: new RepeatedRequests((ended) => hasSuccessor(given, ended)) }
+  const { commits, duplicates, store } = parts
+  /** A token does not name the shard group of its run. */
+  const known = new Map<string, Workflow.Any>()
+  const addressOf = (workflowName: string, executionId: string): Address => {
+    const workflow = known.get(workflowName)
+    const shardGroup = workflow &&
+      Context.get(workflow.annotations, ClusterSchema.ShardGroup)(executionId as EntityId.EntityId)
+    return parts.addressOf({ workflowName, executionId, shardGroup: shardGroup ?? null })
+  }
+  const entityOf = ({ _tag }: Workflow.Any, executionId: string) => Format.entityOf({ workflowName: _tag, executionId })
+  const command = (workflow: Workflow.Any, executionId: string, name: string): Effect.Effect<void> =>
+    commits.whileOwner(RunRequests.command(parts, entityOf(workflow, executionId), name)).pipe(
+      Effect.retry({ times: 3, schedule: Schedule.exponential(Limits.retryMillis) }),
+      Effect.orDie,
+      Effect.asVoid
+    )
+
+  const execute = Effect.fnUntraced(function*(workflow: Workflow.Any, options: Execution) {
+    const { detached = false, discard = false, executionId, payload } = options
+    if (detached && !discard) return yield* Effect.die(`${workflow._tag}.execute: detached requires discard`)
+    known.set(workflow._tag, workflow)
+    const [fiber, transaction] = [yield* Effect.fiber, yield* Changes.current]
+    const given = fiber.getRef(StartWithOptions.Current)
+    const isRequest = given !== undefined && StartWithOptions.isRequest(given)
+    // A fiber that has outlasted its run or its step starts no child. Nor does a request, whose run may begin much later.
+    const body = isRequest || fiber.getRef(Current)?.outcome?._tag === "Finished" ||
+        fiber.getRef(Within)?.step.entry.exit !== undefined
+      ? undefined
+      : fiber.getRef(Current)
+    const parent = body && Format.referenceOf(body.state.journal.start!.envelope.address)
+    if (!discard && parent?.workflowName === workflow._tag && parent.executionId === executionId) {
+      return yield* Effect.die(`${workflow._tag}.execute: execution "${executionId}" cannot await itself`)
+    }
+    const encoded = yield* Exits.codecOf(workflow.payloadSchema).encode(payload)
+    // A payload without a schema may come from a visitor, who must not make another run its parent.
+    const { [Format.parentField]: _, ...own } = { ...encoded as Record<string, unknown> }
+    const fields = {
+      ...own,
+      ...parent && { [Format.parentField]: discard ? { ...parent, detached: true } : parent }
+    }
+    // A child gets its id when it starts, because the clock of a turn stands still.
+    const { envelope } = Format.row(
+      body === undefined || transaction ? parts.nextId() : "0",
+      addressOf(workflow._tag, executionId),
+      "run",
+      "",
+      fields
+    )
+    const span = Spans.toPassOn(fiber.context)
+    const ownKey = String(workflow.idempotencyKey(payload)).slice(0, Limits.namePartLengthMax)
+    const start: Format.Row = {
+      envelope: { ...envelope, ...span && AsyncContexts.as(AsyncContexts.other, () => Spans.traceOf(span)) },
+      key: "",
+      ownKey,
+      isUndo: body?.state.isUndoing || body?.state.journal.start!.isUndo,
+      caller: fiber.getRef(CallingUser)
+    }
+    if (isRequest) return yield* Effect.as(StartWithOptions.request(parts, start, given), executionId)
+    if (body !== undefined && transaction === undefined) {
+      const name = Format.childNameOf(Format.referenceOf(envelope.address))
+      if (!discard) Steps.checkNotHeld(body, { kind: "child", name }, rulesOf(workflow, payload))
+      const heldKeys = discard ? [] : [...new Set(Steps.heldKeys(body.state.journal))]
+      const result = yield* Children.perform(parts, body, {
+        schemas: workflow,
+        start: heldKeys.length === 0 ? start : { ...start, heldKeys },
+        isAwaited: !discard,
+        isLinked: !detached
+      })
+      return discard ? executionId : result
+    }
+    if (discard) {
+      const plain: Effect.Effect<unknown, unknown> = transaction === undefined
+        ? begin(parts, start)
+        : RunRequests.start(parts, start)
+      const key = given?.idempotencyKey
+      yield* Effect.orDie(key === undefined ? plain : StartWithOptions.unlessRepeated(parts, start, key, plain))
+      return executionId
+    }
+    if (transaction !== undefined) return yield* Effect.die(waitsInTransaction(workflow))
+    const { suspendedRetrySchedule: schedule } = options
+    const wait = call(parts, start, schedule)
+    const { exit } = yield* schedule === undefined ? duplicates.share(`${workflow._tag}/${executionId}`, wait) : wait
+    return yield* Effect.flatten(Effect.orDie(Exits.decode(workflow, exit)))
+  })
+
+  const poll = Effect.fnUntraced(function*(workflow: Workflow.Any, executionId: string) {
+    known.set(workflow._tag, workflow)
+    const stored = orPersistenceError(commits.whileOwner(RunRequests.find(store, entityOf(workflow, executionId))))
+    const result = yield* read(
+      `the result of ${workflow._tag} ${executionId}`,
+      Effect.map(stored, (found) => found?.result === undefined ? null : JSON.stringify(found.result)),
+      (text) => Effect.succeed(text === null ? undefined : JSON.parse(text) as Format.Result)
+    )
+    if (result === undefined) return Option.none()
+    if (result._tag === "Complete") {
+      return Option.some(new Workflow.Complete({ exit: yield* Exits.decode(workflow, result.exit) }))
+    }
+    const exit = result.cause ? yield* Exits.decode(nothing, { _tag: "Failure", cause: result.cause }) : Exit.void
+    const cause = Exit.isFailure(exit) ? exit.cause as Cause.Cause<never> : undefined
+    return Option.some(new Workflow.Suspended({ cause, ...result.failed === true && { failed: true } }))
+  }, Effect.orDie)
+
+  const deferredDone = Effect.fnUntraced(
+    function*(deferred: WaitSteps.Event, options: Parameters<Engine["deferredDone"]>[1]) {
+      const { deferredName: name, executionId, workflowName } = options
+      const [address, exit] = [addressOf(workflowName, executionId), yield* Exits.encode(deferred, options.exit)]
+      // A replay compares the digests of events, and a stack changes with each deploy.
+      yield* Emitting.send(parts, address, deferred, { name, exit: Exits.withStack(exit, undefined) })
+    }
+  )
+
+  const engine = {
+    register: (workflow: Workflow.Any, body: Definition["body"]) =>
+      Effect.flatMap(Effect.context(), (services) => {
+        known.set(workflow._tag, workflow)
+        KeptFrames.probe()
+        Globals.patch()
+        return parts.register({
+          workflow,
+          body,
+          context: RunIds.inOrder(services).pipe(
+            Context.add(WorkflowEngine.WorkflowEngine, engine),
+            Context.add(StoreOfRun, store)
+          )
+        })
+      }),
+    execute,
+    poll,
+    deferredDone,
+    deferredResult,
+    scheduleClock,
+    interrupt: (workflow, executionId) =>
+      asStep(`interrupt ${workflow._tag}/${executionId}`, command(workflow, executionId, Format.control.interrupt)),
+    interruptUnsafe: (workflow, executionId) =>
+      asStep(
+        `interrupt ${workflow._tag}/${executionId}`,
+        Effect.andThen(
+          command(workflow, executionId, Format.control.interrupt),
+          command(workflow, executionId, Format.control.interruptNow)
+        )
+      ),
+    resume: (workflow, executionId) =>
+      asStep(
+        `resume ${workflow._tag}/${executionId}`,
+        Effect.asVoid(persistently("resume a workflow")(RunRequests.resume(parts, entityOf(workflow, executionId))))
+      ),
+    activityExecute: (activity: Activity.Any & Exits.Schemas, attempt: number) =>
+      inRun((body) =>
+        Effect.map(Activities.perform(body, activity, attempt), (exit) => new Workflow.Complete({ exit }))
+      )
+  } satisfies
+    & Record<keyof Engine, unknown>
+    & Pick<Engine, "interrupt" | "interruptUnsafe" | "resume"> as unknown as Engine
+  return engine
+}
+
+/** In a body, a command is a step. Older layouts have not recorded it, so it has taken place in each turn of theirs. */
+const asStep = (title: string, command: Effect.Effect<void>): Effect.Effect<void> =>
+  match(() => command, (body) => {
+    const { journal, turn } = body.state
+    const name = body.numbered("send", title)
+    const isOlder = turn.kind !== "new" && turn.entry.turn === undefined && !journal.entries.has(`send/${name}`)
+    return isOlder ? Effect.void : once(body, { name }, command, "plain")
+  })
+
+/** A caller may have come after a start has replaced this run, and must then wait for the next one. In doubt, it looks for itself. */
+const hasSuccessor = ({ store }: Parts, { run }: Ended): Effect.Effect<boolean> =>
+  Effect.matchCause(RunRequests.find(store, run.address), {
+    onSuccess: (found) => found !== undefined && (found.isReplaced || found.start.envelope.requestId !== run.requestId),
+    onFailure: () => true
+  })
+
+/** The limits of a run. One whose payload gives no valid ones is blocked by its own runner. */
+const rulesOf = (workflow: Workflow.Any, payload: unknown): ReadonlyArray<Rule> =>
+  Result.getOrElse(Result.try(() => Context.get(workflow.annotations, TermsOf)?.(payload).rules ?? []), () => [])
+
+/** The sleeps that a run has scheduled, by the names of their deferreds. `DurableClock.sleep` awaits that next. */
+const clocks = new WeakMap<Body, Map<string, number>>()
+
+const scheduleClock: Engine["scheduleClock"] = (_, { clock }) =>
+  inRun((body) =>
+    Effect.sync(() =>
+      void clocks.set(
+        body,
+        (clocks.get(body) ?? new Map()).set(clock.deferred.name, Duration.toMillis(clock.duration))
+      )
+    )
+  )
+
+const deferredResult = (
+  deferred: WaitSteps.Event
+): Effect.Effect<Option.Option<Exits.Any>, never, WorkflowEngine.WorkflowInstance> =>
+  inRun(Effect.fnUntraced(function*(body) {
+    const { name } = deferred
+    const instance = yield* WorkflowEngine.WorkflowInstance
+    const isBody = (yield* Within) === undefined
+    const [millis, stored] = [clocks.get(body)?.get(name), body.state.journal.events.get(name)]
+    if (millis !== undefined) {
+      return Option.some(Exit.succeed(yield* Activities.sleep(body, name.slice(Format.clockPrefix.length), millis)))
+    }
+    if (WaitSteps.repeats(deferred)) {
+      Steps.check("wait", name, yield* Effect.context())
+      return yield* WaitSteps.next(body, deferred)
+    }
+    if (instance.awaitedDeferreds.has(name)) {
+      return yield* WaitSteps.event(
+        body,
+        deferred,
+        isBody && instance.activityState === body.instance.activityState
+          ? { name: body.numbered("event", name) }
+          : { name: `${name} (inner)` }
+      )
+    }
+    // A race only looks whether it has been decided. A replay of the body takes its turns again, and so gets the same winner.
+    if (stored === undefined) return Option.none()
+    if (!Format.isRace(name)) return Option.some(yield* body.decode({ ...deferred, kind: "event" }, stored.exit))
+    const { cursor, journal: { entries }, numbering } = body.state
+    const isReplayed = isBody && entries.has(`send/${name}`) && entries.get(`send/${name}`)!.isOptional !== true
+    if (isReplayed && !cursor.taken.has(`send/${name}`)) return Option.none()
+    // Older layouts skip a race that has ended.
+    for (const [key, ranges] of Object.entries(stored.numbers ?? {})) numbering.skip(key, ranges)
+    return yield* WaitSteps.event(body, deferred, { isOwn: true, isOptional: !isReplayed })
+  }))
+
+/** Starts a run. Returns the one that was there before, if any. A caller that waits gives its `replies`. */
+const begin = Effect.fnUntraced(function*(parts: OwnParts, start: Format.Row, replies?: Subscription) {
+  const hasSpace = yield* parts.reserve.forNewWork(2 * JSON.stringify(start).length)
+  // The commit of a handler needs the fence of its shard, and its rank in a full store.
+  const isInHandler = (yield* InWorker) || Option.isSome(yield* Effect.serviceOption(Entity.CurrentAddress))
+  if (hasSpace && !isInHandler) {
+    const reply = replies !== undefined
+      ? yield* OfferedStart.send(parts.offer, start)
+      : "declined"
+    if (reply === "started" || (reply === "declined" && (yield* parts.start(start)))) return undefined
+    const found = yield* parts.duplicates.lookUp(RunRequests.find(parts.store, start.envelope.address))
+    if (found !== undefined) return found.start.envelope.requestId === start.envelope.requestId ? undefined : found
+    // With a short retention, the run may have finished and gone.
+    if (reply === "unknown" && (yield* replies!.hasNews)) return undefined
+  }
+  while (!hasSpace || !(yield* RunRequests.start(parts, start))) {
+    const found = yield* RunRequests.find(parts.store, start.envelope.address)
+    if (found !== undefined) return found
+    if (!hasSpace) {
+      const message = `${Format.titleOf(start)} was not started: ${yield* parts.reserve.explain}`
+      return yield* persistenceError(new Reserve.NoRoom({ message }))
+    }
+  }
+  return undefined
+}, orPersistenceError)
+
+/** Starts a run, and waits for its end. A watch brings that, so the schedule only limits the wait for a suspended run. */
+const call = Effect.fnUntraced(
+  function*(parts: OwnParts, start: Format.Row, schedule: Execution["suspendedRetrySchedule"]) {
+    let replies = yield* parts.subscribe(start.envelope.requestId)
+    let earlier = yield* begin(parts, start, replies)
+    while (earlier?.isReplaced === true) {
+      yield* untilAnswered(RunRequests.awaitReplacement(parts.store, earlier.start))
+      earlier = yield* begin(parts, start)
+    }
+    const { address, requestId } = (earlier?.start ?? start).envelope
+    const run = { address, requestId }
+    if (earlier?.result?._tag === "Complete") return { exit: earlier.result.exit, run }
+    if (earlier !== undefined) yield* (replies = yield* parts.subscribe(earlier.start.envelope.requestId)).read
+    let exhausted: Fiber.Fiber<never> | undefined
+    while (true) {
+      const { nextOrGap } = replies
+      const news = yield* exhausted === undefined ? nextOrGap : Effect.raceFirst(nextOrGap, Fiber.join(exhausted))
+      if (news === undefined) {
+        yield* checkStillStored(parts, earlier?.start ?? start)
+        continue
+      }
+      const result = Format.resultOf(news)
+      if (result?._tag === "Complete") return { exit: result.exit, run }
+      if (schedule === undefined) continue
+      exhausted ??= yield* Effect.flatMap(Schedule.toStepWithSleep(schedule), (step) => Effect.forever(step(undefined)))
+        .pipe(
+          Pull.catchDone(() =>
+            Effect.die(`${Format.nameOf(start.envelope.address)}.execute: suspendedRetrySchedule exhausted`)
+          ),
+          Effect.forkScoped
+        )
+    }
+  },
+  Effect.scoped,
+  orPersistenceError,
+  Effect.orDie
+)
+
+const checkStillStored = Effect.fnUntraced(function*({ duplicates, store }: OwnParts, start: Format.Row) {
+  const found = yield* duplicates.lookUp(untilAnswered(RunRequests.find(store, start.envelope.address)))
+  if (found?.start.envelope.requestId === start.envelope.requestId) return
+  return yield* Effect.die(
+    new Error(
+      `${Format.titleOf(start)} is no longer in the store. A restore has undone its start, or it has finished ` +
+        "and was removed during an outage. Check its effects before you start it again"
+    )
+  )
+})
+
+const waitsInTransaction = ({ _tag }: Workflow.Any): Error =>
+  new Error(
+    `a handler with a transaction waits for the workflow ${_tag}, but that starts only after the handler has ended: start it with { discard: true }`
+  )

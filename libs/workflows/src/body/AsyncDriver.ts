@@ -1,0 +1,9 @@
+/** What only the driver of an async function knows, because a promise cannot be interrupted. */
+export interface AsyncDriver {
+  /** The function has gone as far as it can. Returns why its run must pause, if it must. */
+  readonly onRest: () => string | undefined
+  /** The keys of the waits whose results it has not used. */
+  readonly unread: () => ReadonlyArray<string>
+  /** Its branches get no further result. */
+  readonly close: () => void
+}

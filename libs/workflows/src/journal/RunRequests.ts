@@ -1,0 +1,242 @@
+/** What any process can do with a run: start it, send it an event, wake it, and read its result. */
+import type { Client, ClientError } from "@dkv/client"
+import { Clock, Effect, Option, Stream } from "effect"
+import type { ClusterError } from "effect/cluster"
+import * as Limits from "@dkv/shards/base/Limits"
+import * as Warnings from "@dkv/shards/base/Warnings"
+import * as StoredRequests from "@dkv/shards/storage/StoredRequests"
+import * as Changes from "@dkv/shards/storage/Changes"
+import { type Commits, orPersistenceError } from "@dkv/shards/storage/Commits"
+import type { Address, Entity, Layout } from "@dkv/shards/storage/Layout"
+import { ranks } from "@dkv/shards/storage/space/Thresholds"
+import * as Records from "@dkv/shards/storage/Records"
+import type { Store } from "@dkv/shards/storage/Store"
+import * as Format from "./Format.ts"
+import * as IdempotencyReceipts from "./IdempotencyReceipts.ts"
+
+export interface Access {
+  readonly store: Store
+  readonly commits: Commits
+  readonly nextId: () => string
+}
+
+type Written<A> = Effect.Effect<A, ClusterError.PersistenceError>
+
+export interface Found {
+  readonly start: Format.Row
+  /** The create revision and the mod revision of the start. */
+  readonly created: number
+  readonly written: number
+  readonly result: Format.Result | undefined
+  readonly replyId: string | undefined
+  /** The mod revision of the reply, or 0. */
+  readonly replied: number
+  readonly head: Format.Head | undefined
+  /** A start waits for its end, to take its place. */
+  readonly isReplaced: boolean
+}
+
+/** A run without its steps. */
+export const find = Effect.fnUntraced(
+  function*(store: Store, entity: Entity): Effect.fn.Return<Found | undefined, ClientError> {
+    const { client, layout } = store
+    const key = layout.keyed(entity, "run", "")
+    const first = Option.getOrUndefined(yield* client.get(key))
+    if (first === undefined) return undefined
+    const start = Records.decode<Format.Row>(first)
+    const { kvs } = yield* client.getMany([
+      key,
+      layout.replies(start.envelope.requestId),
+      layout.keyed(entity, "head", ""),
+      layout.replacement(entity)
+    ])
+    const [again, reply, head, replacement] = kvs.map(Option.getOrUndefined)
+    // A run that was removed or replaced between the two reads would seem to be running.
+    if (again?.modRevision !== first.modRevision && idIn(again) !== start.envelope.requestId) {
+      return yield* find(store, entity)
+    }
+    const replies = reply && Records.decode<Records.Replies>(reply)
+    return {
+      start,
+      created: first.createRevision,
+      written: again!.modRevision,
+      result: Format.resultOf(replies),
+      replyId: replies && Records.exitOf(replies)?.id,
+      replied: reply?.modRevision ?? 0,
+      head: head && Records.decode<Format.Row>(head).head,
+      isReplaced: replacement !== undefined
+    }
+  }
+)
+
+/** That of a stored start. */
+export const idIn = (stored: Client.KeyValue | undefined): string | undefined =>
+  stored && Records.decode<Format.Row>(stored).envelope.requestId
+
+/** Returns when the key of this run has another one, or none. */
+export const awaitReplacement = (
+  { client, layout }: Store,
+  { envelope }: Format.Row
+): Effect.Effect<void, ClientError> => {
+  const key = layout.keyed(envelope.address, "run", "")
+  return Stream.runDrain(Stream.takeWhile(client.follow({ key }), (keys) => idIn(keys.get(key)) === envelope.requestId))
+}
+
+export const listingOf = (
+  layout: Layout,
+  { envelope: { address, requestId } }: Format.Row,
+  status: Format.Status
+): string => layout.run(status, address, Format.timeOf(requestId))
+
+/** Returns false if the run exists already. */
+export const start = (access: Access, row: Format.Row): Written<boolean> =>
+  Effect.flatMap(Changes.current, (transaction) =>
+    send(
+      access,
+      transaction === undefined ? { ...row, isListed: true } : row,
+      ({ writes }) => writes.set(listingOf(access.store.layout, row, "running"), new Uint8Array())
+    ))
+
+/**
+ * Stores an event, unless the run has one with its name. An event may come before its run, and then goes to `early`. One for a run that
+ * was removed is dropped. With `warns`, an event that is not stored is logged. The result is also true for a repeated idempotency key.
+ *
+ * Within a transaction, another sender may still come first. The result is then true, and the commit stores a notice in the place of
+ * the event. The owner of the run logs that, because the sender may never learn how its commit has ended.
+ */
+export const signal = Effect.fnUntraced(
+  function*(
+    access: Access,
+    entity: Entity,
+    { idempotencyKey, step, ...event }: Format.Event & IdempotencyReceipts.Keyed,
+    early?: Address,
+    warns = false
+  ) {
+    const { client, layout } = access.store
+    const keys = [layout.keyed(entity, "run", ""), layout.keyed(entity, "deferred", event.name), layout.removed(entity)]
+    while (true) {
+      const [run, earlier, removed] = (yield* client.getMany(keys)).kvs.map(Option.getOrUndefined)
+      const receipt = yield* IdempotencyReceipts.read(access.store, entity, event.name, { idempotencyKey, step })
+      if (receipt.exists) return true
+      const isLate = removed !== undefined && !(yield* startsInCommit(layout, entity))
+      const address = run === undefined ? isLate ? undefined : early : addressIn(run)
+      if (earlier !== undefined || address === undefined) {
+        return yield* Effect.as(warns ? warnOfDropped(entity, event.name) : Effect.void, false)
+      }
+      const sentAt = yield* Clock.currentTimeMillis
+      const row = { ...Format.row(access.nextId(), address, "deferred", event.name, event), sentAt }
+      const expectRun = (changes: Changes.Changes): void => {
+        changes.created.set(keys[0]!, run?.createRevision ?? 0)
+        receipt.put(changes, row.envelope.requestId)
+        // A run that is killed must be able to interrupt its children.
+        if (rankOf(event.name) > ranks.newWork) changes.rank = ranks.control
+      }
+      const transaction = yield* Changes.current
+      if (transaction !== undefined) receipt.put(transaction, row.envelope.requestId)
+      const topic = warns ? Format.droppedPrefix + event.name.slice(0, Limits.droppedNameLengthMax) : undefined
+      if (yield* send(access, row, expectRun, topic)) return true
+    }
+  },
+  orPersistenceError
+)
+
+export const warnOfDropped = (entity: Entity, event: string): Effect.Effect<void> =>
+  Warnings.warn(
+    `${Format.nameOf(entity)} ${event}`,
+    `the event "${event}" for the workflow ${Format.nameOf(entity)} ${entity.entityId} is dropped, ` +
+      "because that run has an event with this name already, or has been removed. " +
+      "To deliver each one, define the event with { repeats: true }"
+  )
+
+/** The rank in a full store of a run that has this event. */
+export const rankOf = (event: string | undefined): number => {
+  const { interrupt, interruptNow, kill } = Format.control
+  return event === kill ? ranks.control : event === interrupt || event === interruptNow ? ranks.undo : ranks.newWork
+}
+
+/** Whether the transaction of this fiber starts the run. Its events are then not late, although an earlier run has been removed. */
+export const startsInCommit = (layout: Layout, entity: Entity, isTaken = false): Effect.Effect<boolean> =>
+  Effect.map(
+    Changes.current,
+    (transaction) =>
+      (!isTaken && transaction?.findKeyed(layout.keyed(entity, "run", "")) !== undefined) ||
+      transaction?.chain.some(({ writes }) =>
+        writes.keys().some((key) => key.startsWith(layout.startRequests(entity)))
+      ) === true
+  )
+
+const addressIn = (stored: Client.KeyValue): Address => Records.decode<Format.Row>(stored).envelope.address
+
+/** Sends an event for the engine. Returns false if the run is missing or has finished. */
+export const command = Effect.fnUntraced(
+  function*(access: Access, entity: Entity, name: string, value: unknown = null) {
+    const found = yield* find(access.store, entity)
+    if (found === undefined || found.result?._tag === "Complete") return false
+    yield* signal(access, entity, { name, exit: { _tag: "Success", value } })
+    return true
+  },
+  orPersistenceError
+)
+
+/** Lets a run go on that is suspended, paused or blocked. Returns the status that it had. */
+export const resume = Effect.fnUntraced(function*(access: Access, entity: Entity) {
+  const { commits, nextId, store } = access
+  while (true) {
+    const found = yield* find(store, entity)
+    if (found === undefined) return undefined
+    const { address, requestId } = found.start.envelope
+    const status = Format.statusOf(found.result, found.head)
+    const rank = found.head?.undoing === undefined && !found.start.isUndo ? ranks.newWork : ranks.undo
+    if (status === "blocked") yield* commits.attempt((changes) => wake(store.layout, changes, nextId(), address))
+    if (
+      found.result?._tag !== "Suspended" ||
+      (yield* StoredRequests.reset(store, commits, requestId, found.replyId, rank))
+    ) {
+      return status
+    }
+  }
+}, orPersistenceError)
+
+/** Adds a message that wakes the steps with this topic: the id of a child, or that of a ticket. */
+export const wake = (
+  layout: Layout,
+  { writes }: Changes.Changes,
+  requestId: string,
+  address: Address,
+  topic?: string
+): void => {
+  const { key, value } = wakeUp(layout, requestId, address, topic)
+  writes.set(key, value)
+}
+
+const wakeUp = (layout: Layout, requestId: string, address: Address, topic: string | undefined): Changes.Notice => {
+  const row = Format.row(requestId, address, "resume", undefined, { childExecutionId: topic })
+  return { key: layout.pending(row.envelope), value: Records.encode({ ...row, isSingle: true }) }
+}
+
+/** Stores a request unless its key exists. Within a transaction it joins that, without `more`. A duplicate then wakes the run with `topic`. */
+export const send = (
+  { commits, nextId, store: { layout } }: Access,
+  row: Format.Row,
+  more?: (changes: Changes.Changes) => void,
+  topic?: string
+): Written<boolean> =>
+  Effect.flatMap(Changes.current, (transaction) => {
+    const [name, value] = [Records.nameOf(row), Records.encode(row)]
+    const keys = [layout.request(name), layout.pending(name)] as const
+    const bytes = value.length > Limits.recordBytesMax
+      ? Records.encode({ envelope: row.envelope, key: row.key }).length
+      : 0
+    if (bytes > Limits.recordBytesMax) return Effect.die(Records.tooLarge(row, bytes))
+    if (transaction !== undefined) {
+      const notice = topic === undefined ? undefined : wakeUp(layout, nextId(), row.envelope.address, topic)
+      transaction.addKeyed(keys[0], { requestId: name.requestId, keys, value, notice })
+      return Effect.succeed(true)
+    }
+    return commits.attempt((changes) => {
+      if (row.isUndo) changes.rank = ranks.undo
+      changes.expected.set(keys[0], 0)
+      for (const key of keys) changes.writes.set(key, value)
+      more?.(changes)
+    })
+  })

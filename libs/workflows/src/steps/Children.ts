@@ -1,0 +1,274 @@
+/**
+ * A child is in the journal of its parent before it starts, so an interrupt always finds it. At its end it wakes the parent, which copies
+ * the result into its own journal.
+ */
+import type { ClientError } from "@dkv/client"
+import { Clock, Context, Effect, Exit, Option, Stream } from "effect"
+import * as Limits from "@dkv/shards/base/Limits"
+import { clockOf, type Store } from "@dkv/shards/storage/Store"
+import type { Entity } from "@dkv/shards/storage/Layout"
+import * as StoredRequests from "@dkv/shards/storage/StoredRequests"
+import { persistently } from "@dkv/shards/base/Retries"
+import { type Body, nothing } from "../body/Body.ts"
+import * as Task from "../body/Task.ts"
+import * as Exits from "../journal/Exits.ts"
+import * as Format from "../journal/Format.ts"
+import type { Journal } from "../journal/Journal.ts"
+import * as Removal from "../journal/Removal.ts"
+import * as RunRequests from "../journal/RunRequests.ts"
+import * as Records from "@dkv/shards/storage/Records"
+
+export interface Child {
+  readonly schemas: Exits.Schemas
+  readonly start: Format.Row
+  readonly isAwaited: boolean
+  /** An interrupt of the parent reaches it. */
+  readonly isLinked: boolean
+}
+
+export interface Parts extends RunRequests.Access {
+  /** How long the finished runs of this workflow are kept. */
+  readonly keptMillisOf: (name: string) => Effect.Effect<number, ClientError>
+}
+
+/** Whether the code that has asked for a child has lost a race. An async function cannot drop its loser. */
+export const HasLost: Context.Reference<() => boolean> = Context.Reference("@dkv/actors/HasLost", {
+  defaultValue: (): () => boolean => () => false
+})
+
+/** Whether any code still wants the result of the child with this key. */
+export const isWanted = ({ waiters }: Body, key: string): boolean =>
+  waiters.get(key)?.values().some(({ fiber }) => fiber?.self.getRef(HasLost)() !== true) === true
+
+export const perform = (access: Parts, body: Body, child: Child): Effect.Effect<unknown, unknown> => {
+  const reference = Format.referenceOf(child.start.envelope.address)
+  const { errorSchema, successSchema } = child.isAwaited ? child.schemas : nothing
+  const result = body.perform({
+    kind: "child",
+    name: Format.childNameOf(reference, child.isAwaited),
+    successSchema,
+    errorSchema,
+    isBrief: true,
+    topic: reference.executionId,
+    // A run that stops interrupts its child, and waits for the end.
+    isAlwaysWanted: true,
+    work: Task.inFiber((job) =>
+      Effect.catchDefect(
+        work(access, body, job, child),
+        (defect) => Effect.succeed(Task.result(Exits.ofEncoded(Exit.die(defect))))
+      )
+    )
+  })
+  return Effect.flatMap(
+    result,
+    (exit) =>
+      Exit.isFailure(exit) && Exit.hasInterrupts(exit) && !Exit.hasDies(exit) && !Exit.hasFails(exit)
+        ? Effect.die(
+          body.style === "async"
+            ? new Error(`${Format.titleOf(child.start)} was interrupted, so it has no result`)
+            : `${reference.workflowName}.execute: execution "${reference.executionId}" was interrupted`
+        )
+        : exit
+  )
+}
+
+/** Interrupts the linked children that the body has started itself, and those that it still `awaits`. */
+export const interruptAll = (
+  access: RunRequests.Access,
+  { entries, start }: Journal,
+  awaits: (key: string) => boolean
+): Effect.Effect<void> =>
+  Effect.suspend(() => {
+    const parent = Format.referenceOf(start!.envelope.address)
+    const interrupt = Effect.fnUntraced(function*(entry: Format.Entry) {
+      const entity = Format.entityOf(entry.child!)
+      const isExecuted = entry.name === Format.childNameOf(entry.child!)
+      if (isExecuted && entry.exit !== undefined) return
+      if (!(isExecuted && awaits(Format.keyOf(entry)))) {
+        if (!hasStarted(parent, yield* RunRequests.find(access.store, entity))) return
+      }
+      if (yield* isShared(access, entry.child!, parent)) return
+      yield* RunRequests.command(access, entity, Format.control.interrupt)
+    }, repeated)
+    const linked = entries.values().filter(({ child, isUndo }) => child?.isLinked === true && isUndo !== true)
+    return Effect.forEach(linked, interrupt, { concurrency: Limits.batchMax, discard: true })
+  })
+
+/** Whether another run awaits this child, and is not stopping itself. Of two runs that are interrupted together, the later one sees that. */
+const isShared = Effect.fnUntraced(
+  function*(
+    { store }: RunRequests.Access,
+    child: Format.Reference,
+    parent: Format.Reference
+  ): Effect.fn.Return<boolean, ClientError> {
+    const step = Format.keyOf({ kind: "child", name: Format.childNameOf(child) })
+    for (const other of yield* parentsOf(store, child)) {
+      const entity = Format.entityOf(other)
+      const found = keyOf(other) === keyOf(parent) ? undefined : yield* RunRequests.find(store, entity)
+      if (found === undefined || found.result?._tag === "Complete" || found.head?.undoing !== undefined) continue
+      const [row, interrupt, kill] = (yield* store.client.getMany([
+        store.layout.keyed(entity, "journal", step),
+        store.layout.keyed(entity, "deferred", Format.control.interrupt),
+        store.layout.keyed(entity, "deferred", Format.control.kill)
+      ])).kvs.map(Option.getOrUndefined)
+      const entry = row && Records.decode<Format.Row>(row).entry
+      if (entry !== undefined && (entry.exit ?? entry.child?.isLeft ?? interrupt ?? kill) === undefined) return true
+    }
+    return false
+  }
+)
+
+/** The runs that have awaited this one. */
+const parentsOf = Effect.fnUntraced(function*(store: Store, run: Format.Reference) {
+  const entity = Format.entityOf(run)
+  const start = Option.getOrUndefined(yield* StoredRequests.request(store, entity, "run", ""))
+  const first = start && Format.firstParentOf(start)
+  const others = yield* Stream.runCollect(StoredRequests.requests(store, entity, "parent"))
+  return [
+    ...first === undefined || first.detached === true ? [] : [first],
+    ...others.map(({ envelope }) => envelope.payload as Format.Reference)
+  ]
+})
+
+const hasStarted = (parent: Format.Reference, child: RunRequests.Found | undefined): boolean => {
+  const first = child && Format.firstParentOf(child.start)
+  return first !== undefined && keyOf(first) === keyOf(parent)
+}
+
+const repeated = persistently("reach the child of a workflow")
+
+const work = Effect.fnUntraced(
+  function*(access: Parts, body: Body, job: Task.Job, child: Child): Effect.fn.Return<Task.Ended> {
+    const { state, step } = job
+    const { address } = child.start.envelope
+    const parent = Format.referenceOf(state.journal.start!.envelope.address)
+    const isFirstLook = step.entry.child === undefined
+    for (let isNew = isFirstLook;; isNew = false) {
+      // The journal of a run of layout 1 lacks its children, so a run that stops has to look.
+      const found = isNew && !state.stops(step) ? undefined : yield* repeated(RunRequests.find(access.store, address))
+      if (
+        state.stops(step) && (found === undefined || (isNew && !(yield* repeated(isParent(access, found, parent)))))
+      ) {
+        return { _tag: "Parked" }
+      }
+      if (isNew && state.journal.head?.generation !== undefined && found === undefined) {
+        yield* repeated(removeIfDue(access, address))
+      }
+      if (isNew || (step.entry.child?.isLeft === true && !state.stops(step))) {
+        yield* job.save({ child: { ...Format.referenceOf(address), isLinked: child.isLinked } })
+      }
+      // After a restore, the child has another start, and its steps must have the same idempotency keys.
+      const start = {
+        ...child.start,
+        envelope: { ...child.start.envelope, requestId: access.nextId() },
+        origin: job.key
+      }
+      if (found === undefined && !(yield* repeated(RunRequests.start(access, start)))) continue
+      // A reopened attempt must not get a new result, because it would go on with it.
+      if (found?.result?._tag === "Complete" && step.parent?.isReopened === true && state.isUnwanted(step)) {
+        return { _tag: "Parked" }
+      }
+      if (
+        isFirstLook && found?.result?._tag === "Complete" && (yield* repeated(isOfEarlierRun(access, parent, found)))
+      ) {
+        yield* Effect.logWarning(earlierChild(state.journal.start!, found.start))
+      }
+      if (!child.isAwaited) return Task.result(Exits.success())
+      if (found?.result?._tag === "Complete" && !found.isReplaced) return Task.result(found.result.exit)
+      if (found !== undefined && !(yield* repeated(register(access, found, parent)))) continue
+      if (state.stops(step)) {
+        if (found !== undefined && !isWanted(body, step.key) && !hasStarted(parent, found)) return { _tag: "Parked" }
+        if (yield* repeated(isShared(access, Format.referenceOf(address), parent))) {
+          if (step.entry.child?.isLeft === true) return { _tag: "Parked" }
+          // Two runs that fail together must not spare the child for each other. So each one says that it leaves, and looks again.
+          yield* job.save({ child: { ...Format.referenceOf(address), isLinked: child.isLinked, isLeft: true } })
+          continue
+        }
+        yield* repeated(RunRequests.command(access, address, Format.control.interrupt))
+        if (yield* repeated(isAncestor(access, Format.referenceOf(address), parent))) return { _tag: "Parked" }
+      }
+      const isAnnounced = state.journal.announced.has(address.entityId)
+      return { _tag: "Wait", until: isAnnounced ? (yield* Clock.currentTimeMillis) + Limits.tickMillis : undefined }
+    }
+  }
+)
+
+/**
+ * Retention may not have looked at a child since the last round has let it go:
+ *
+ *     Each round starts the same report, sleeps for a month, and continues. Its new entry would keep the old report for ever.
+ */
+const removeIfDue = Effect.fnUntraced(function*({ commits, keptMillisOf, store }: Parts, child: Entity) {
+  const found = yield* RunRequests.find(store, child)
+  if (found?.result?._tag !== "Complete") return
+  const endedAt = Format.timeOf(found.replyId!)
+  const dueAt = endedAt + (yield* keptMillisOf(Format.nameOf(child)))
+  if (!(yield* (yield* clockOf(store)).hasPassed(dueAt))) return
+  if (yield* Removal.hasParentInNeed(store, found.start, endedAt)) return
+  yield* Removal.remove(store, commits, found.start, found.replied)
+})
+
+const isOfEarlierRun = (
+  { store }: RunRequests.Access,
+  parent: Format.Reference,
+  child: RunRequests.Found
+): Effect.Effect<boolean, ClientError> =>
+  hasStarted(parent, child)
+    ? Effect.map(
+      RunRequests.find(store, Format.entityOf(parent)),
+      (found) => begunAt(child) < (found ? begunAt(found) : 0)
+    )
+    : Effect.succeed(false)
+
+const begunAt = ({ created, start }: RunRequests.Found): number => start.replacedAt ?? created
+
+const earlierChild = (parent: Format.Row, child: Format.Row): string =>
+  `${Format.titleOf(parent)} does not start ${
+    Format.titleOf(child)
+  }, which an earlier run with its key has finished. ` +
+  "If that run has undone the child's work, repair this one: give each run children of its own, as with run.uuid()"
+
+const keyOf = ({ executionId, workflowName }: Format.Reference): string =>
+  `${workflowName.length}:${workflowName}:${executionId}`
+
+/**
+ * Whether `child` waits for `run`, directly or through others. A run that stops must not wait for such a child:
+ *
+ *     A awaits B, and B awaits A. After an interrupt, each would wait for the end of the other.
+ */
+const isAncestor = Effect.fnUntraced(function*(
+  { store }: RunRequests.Access,
+  child: Format.Reference,
+  run: Format.Reference
+): Effect.fn.Return<boolean, ClientError> {
+  const seen = new Map([[keyOf(run), run]])
+  for (const next of seen.values()) {
+    for (const parent of yield* parentsOf(store, next)) seen.set(keyOf(parent), parent)
+    if (seen.has(keyOf(child)) || seen.size > Limits.ancestorsMax) break
+  }
+  return seen.has(keyOf(child))
+})
+
+const isParent = Effect.fnUntraced(
+  function*({ store }: RunRequests.Access, { start }: RunRequests.Found, parent: Format.Reference) {
+    const first = Format.firstParentOf(start)
+    return (first !== undefined && first.detached !== true && keyOf(first) === keyOf(parent)) ||
+      Option.isSome(yield* StoredRequests.request(store, start.envelope.address, "parent", keyOf(parent)))
+  }
+)
+
+/** Makes sure that the child wakes this parent. Returns false if the child has changed meanwhile. */
+const register = Effect.fnUntraced(
+  function*(access: RunRequests.Access, found: RunRequests.Found, parent: Format.Reference) {
+    const [{ layout }, { address, requestId }] = [access.store, found.start.envelope]
+    return (yield* isParent(access, found, parent)) ||
+      (yield* RunRequests.send(
+        access,
+        Format.row(access.nextId(), address, "parent", keyOf(parent), parent),
+        ({ created, expected }) => {
+          created.set(layout.keyed(address, "run", ""), found.created)
+          expected.set(layout.replies(requestId), found.replied)
+        }
+      ))
+  }
+)

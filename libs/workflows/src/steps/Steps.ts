@@ -1,0 +1,197 @@
+/** The steps of both styles: their options, their names and their undos. A mistake in the options is thrown. */
+import { Cause, Context, type Duration, Effect, Exit, Result, Schema } from "effect"
+import { millisOf } from "@dkv/shards/base/time/Durations"
+import * as Limits from "@dkv/shards/base/Limits"
+import type { Body } from "../body/Body.ts"
+import { Mistake, type Task, Within, type Work } from "../body/Task.ts"
+import * as Attempts from "../core/Attempts.ts"
+import type { Policy } from "../core/Step.ts"
+import * as Exits from "../journal/Exits.ts"
+import * as Format from "../journal/Format.ts"
+import * as LimitRules from "../journal/LimitRules.ts"
+import { isOn } from "@dkv/shards/base/OptionChecks"
+import { shown } from "@dkv/shards/base/ValueText"
+import * as StepOptions from "./StepOptions.ts"
+import { unlessRecorded } from "../body/InvalidTime.ts"
+import { hash } from "node:crypto"
+import * as AsyncContexts from "@dkv/shards/base/AsyncContexts"
+import * as Names from "@dkv/shards/base/Names"
+
+export interface Options {
+  readonly timeout?: Duration.Input | undefined
+  readonly retry?: {
+    readonly attempts?: number | undefined
+    readonly for?: Duration.Input | undefined
+    readonly delay?: Duration.Input | undefined
+    readonly maxDelay?: Duration.Input | undefined
+    readonly then?: "pause" | "fail" | undefined
+  } | undefined
+  readonly limit?: LimitRules.Rule | ReadonlyArray<LimitRules.Rule> | undefined
+  readonly interruptible?: boolean | undefined
+  readonly formerly?: string | ReadonlyArray<string> | undefined
+}
+
+export interface Code extends Exits.Schemas {
+  readonly context: Context.Context<never>
+  readonly work: Work
+  /** The function of the program. Its text tells it from another step with the same name. */
+  readonly source: unknown
+
+  /** An error of the undo that fits its schema is logged, and not tried again. */
+  readonly undo: { readonly errorSchema: Schema.Top; readonly workOf: (result: unknown) => Work } | undefined
+  /** Whether the body has got the result of the step. */
+  readonly hasReturned: () => boolean
+  readonly hasLost?: () => boolean
+}
+
+/** Throws unless this code may ask for a step. */
+export const check = (what: string, name: string, context: Context.Context<never>): void => {
+  if (typeof name !== "string") throw new Error(`Workflows.${what} needs a name as its first argument`)
+  if (name.length > Limits.nameLengthMax) throw new Mistake(Names.tooLong(`the name of the ${what}`, name))
+  if (Context.get(context, Within) !== undefined) {
+    throw new Mistake(`${what} "${name}" is within another step: move it to the body, or to a compensation`)
+  }
+}
+
+export const plan = (body: Body, name: string, options: Options, code: Code): Task => {
+  const { context, errorSchema, successSchema, undo, work } = code
+  const { formerly, timeout } = options
+  const names = (formerly === undefined ? [name] : [...new Set([name, formerly].flat())]).map((one) =>
+    body.numbered("step", one)
+  )
+  const { entries } = body.state.journal
+  const own = names.find((name) => entries.has(Format.keyOf({ kind: "step", name }))) ?? names[0]!
+  const mistake = StepOptions.mistakeOf(options)
+  if (mistake !== undefined) unlessRecorded(entries, { kind: "step", name: own }, new Error(mistake))
+  const millis: Millis = (...given) =>
+    Result.getOrElse(
+      millisOf(...given),
+      (error) => (unlessRecorded(entries, { kind: "step", name: own }, error), Limits.stepMillis)
+    )
+  const task: Task = {
+    kind: "step",
+    name: own,
+    firstName: names[1],
+    digest: digestOf(code.source),
+    asyncContext: AsyncContexts.capture(),
+    policy: policyOf(options, millis),
+    timeoutMillis: timeout === undefined ? Limits.stepMillis : millis("timeout", timeout, 1),
+    outlastsBody: undo !== undefined,
+    hasLost: undo === undefined ? code.hasLost : undefined,
+    context,
+    successSchema,
+    errorSchema,
+    work
+  }
+  if (task.policy!.limit !== undefined) checkNotHeld(body, task, task.policy!.limit)
+  if (undo !== undefined && !body.state.isUndoing) addUndo(body, task, undo, code.hasReturned)
+  return task
+}
+
+/** Another attempt would repeat the effect of the work, and have the same result. */
+export const encode = (schemas: Exits.Schemas, exit: Exits.Any): Effect.Effect<Exits.Json> =>
+  Effect.catchDefect(
+    Exits.encode(schemas, exit),
+    (defect) => Effect.die(new Mistake(Exits.reasonOf(Cause.die(defect))))
+  )
+
+/** The undo is registered before its step, and looks into the journal. So it also runs if the body never gets the result. */
+const addUndo = (body: Body, task: Task, undo: NonNullable<Code["undo"]>, hasReturned: () => boolean): void => {
+  const { asyncContext, context, name, policy, timeoutMillis } = task
+  const { instance, state: { journal } } = body
+  body.addUndo((exit) => {
+    const entry = journal.entries.get(Format.keyOf(task))
+    const stored = entry?.isStopped === true ? undefined : entry?.exit
+    if ((Exit.isSuccess(exit) && hasReturned()) || instance.abandoned || stored?._tag !== "Success") return Effect.void
+    const perform = (result: unknown) =>
+      Effect.flatten(body.perform({
+        kind: "step",
+        name: undoNameOf(body, name),
+        policy: { ...Attempts.defaults, limit: policy!.limit },
+        timeoutMillis,
+        asyncContext,
+        successSchema: Schema.Void,
+        errorSchema: undo.errorSchema,
+        work: undo.workOf(result)
+      }))
+    const log = (error: unknown) =>
+      Effect.logError(
+        `the undo of "${name}" of ${Format.titleOf(journal.start!)} has failed: ${Exits.reasonOf(Cause.fail(error))}`
+      )
+    return Effect.flatten(body.decode(task, stored)).pipe(
+      Effect.flatMap(perform),
+      Effect.catch(log),
+      Effect.asVoid,
+      Effect.provideContext(context)
+    )
+  }, Format.keyOf(task))
+}
+
+/** A step of the body may have the usual name. No step gets the number 0. An undoing that has begun keeps its records. */
+const undoNameOf = ({ state: { cursor, journal: { entries } } }: Body, name: string): string => {
+  const usual = `undo ${name}`
+  const other = entries.get(`step/${usual}`)
+  const isTaken = other !== undefined && other.isUndo !== true && cursor.missing(true) === undefined
+  return isTaken || entries.has(`step/${usual}#0`) ? `${usual}#0` : usual
+}
+
+/** Once runs have all places, their steps and their children would wait for ever. One with only a rate is in the same queue. */
+export const checkNotHeld = (
+  { state: { journal } }: Body,
+  step: Pick<Format.Entry, "kind" | "name">,
+  rules: ReadonlyArray<LimitRules.Rule>
+): void => {
+  const held = heldKeys(journal)
+  const rule = rules.find(({ key }) => held.includes(key))
+  if (rule === undefined || journal.entries.get(Format.keyOf(step))?.exit !== undefined) return
+  const holder = journal.start!.heldKeys?.includes(rule.key)
+    ? "a parent of this run has taken"
+    : "this run holds itself"
+  throw new Mistake(`the ${step.kind} "${step.name}" has the limit "${rule.key}", which ${holder}: give it another key`)
+}
+
+/** The limits of this run, and those of the runs that have started it and wait for it. */
+export const heldKeys = ({ entries, start }: Body["state"]["journal"]): Array<string> => {
+  const ticket = entries.get(Format.keyOf(Format.limitStep))?.ticket
+  return [...start!.heldKeys ?? [], ...ticket ? LimitRules.keysHeldBy(ticket) : []]
+}
+
+type Millis = (name: string, input: Duration.Input, least?: number) => number
+
+const policyOf = ({ interruptible, limit: given, retry }: Options, millis: Millis): Policy => {
+  const { defaults } = Attempts
+  const isInterruptible = isOn("interruptible", interruptible)
+  const rules = given === undefined ? undefined : StepOptions.rulesOf(given)
+  const limit = rules?.length === 0 ? undefined : rules
+  if (retry === undefined) {
+    return limit === undefined && !isInterruptible
+      ? defaults
+      : { ...defaults, limit, isInterruptible }
+  }
+  const { attempts = Infinity, then = "pause" } = retry
+  if (!(attempts >= 1) || !["pause", "fail"].includes(then)) {
+    throw new Error(`in retry, attempts must be at least 1, and then must be "pause" or "fail". It is ${shown(retry)}`)
+  }
+  const delayMillis = millis("retry.delay", retry.delay ?? defaults.delayMillis)
+  return {
+    limit,
+    isInterruptible,
+
+    attemptsMax: Number(attempts),
+    atEnd: then,
+    forMillis: millis("retry.for", retry.for ?? (attempts < Infinity ? Infinity : defaults.forMillis)),
+    delayMillis,
+    delayMillisMax: millis("retry.maxDelay", retry.maxDelay ?? Math.max(delayMillis, defaults.delayMillisMax))
+  }
+}
+
+/** By the texts of functions. A program has few. */
+const digests = new Map<string, string>()
+
+const digestOf = (source: unknown): string | undefined => {
+  if (typeof source !== "function") return undefined
+  const text = Function.prototype.toString.call(source)
+  if (digests.size >= Limits.batchMax * 64) digests.clear()
+  if (!digests.has(text)) digests.set(text, hash("sha256", text, "base64url").slice(0, 8))
+  return digests.get(text)
+}
