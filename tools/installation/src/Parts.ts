@@ -14,6 +14,7 @@ import * as Snippets from "./docs/Snippets.ts"
 import * as Templates from "./templates/Templates.ts"
 import * as Tutorials from "./docs/Tutorials.ts"
 import * as Upgrade from "./upgrades/Upgrade.ts"
+import * as Globals from "./frameworks/Globals.ts"
 
 type Parts = Readonly<Record<string, ReadonlyArray<Check>>>
 
@@ -26,6 +27,7 @@ export const all: Parts = {
     { title: "Next.js", run: Next.tryAll },
     { title: "Hono, Express, Fastify and Vite", run: Servers.tryAll }
   ],
+  globals: [{ title: "the patched globals beside other tools", run: Globals.tryAll }],
   templates: Object.entries(Templates.all).map(([name, run]) => ({ title: `dkv init --template ${name}`, run })),
   installers: [
     { title: "the starter with pnpm", run: Installers.tryStarterWith("pnpm") },

@@ -17,6 +17,7 @@ import { until } from "../site/Members.ts"
 import * as Shell from "../site/Shell.ts"
 import type { Site } from "../site/Site.ts"
 import * as Stage from "./Stage.ts"
+import * as Globals from "./Globals.ts"
 
 type Page = Awaited<ReturnType<Effect.Success<typeof Chromium.launch>["newPage"]>>
 type Span = { readonly name: string; readonly traceId: string }
@@ -34,6 +35,12 @@ const packages = [
 ]
 
 const layout = "export default ({ children }: { children: React.ReactNode }) => <html><body>{children}</body></html>"
+
+const probeRoute = `${Globals.probeOf("dkv").replace("export const", "const")}
+export const POST = () => probe().then(() => "ok", String).then((text) => new Response(text))`
+
+const tryGlobals = async ({ url }: Stage.Stage): Promise<void> =>
+  assert.equal(await (await fetch(`${url}/probe`, { method: "POST" })).text(), "ok")
 
 export const tryAll = async (site: Site): Promise<void> => {
   need(Check.skippable, "chromium")
@@ -65,6 +72,8 @@ export const tryIn = async (project: Stage.Stage, elsewhere: string): Promise<vo
   // Next.js writes its own.
   rmSync(join(stage.cwd, "tsconfig.json"), { force: true })
   Stage.write(stage, "app/layout.tsx", layout)
+  Stage.write(stage, "app/probe/route.js", probeRoute)
+
   // It would ask other hosts for advisories.
   Stage.edit(stage, "next.config.mjs", "{", "{ experimental: { agentUpgrade: false },")
   await Effect.runPromise(Effect.scoped(Effect.flatMap(Chromium.launch, (browser) =>
@@ -96,6 +105,7 @@ const develop = (stage: Stage.Stage, page: Page): Promise<void> =>
     await page.getByText("You wrote two").waitFor()
     assert.equal(log().match(/console at|in use by/g)?.length, 1)
     await page.goto("about:blank")
+    await tryGlobals(stage)
   })
 
 const build = async (stage: Stage.Stage): Promise<void> => {
@@ -121,6 +131,7 @@ const start = (stage: Stage.Stage, page: Page, spans: ReadonlyArray<Span>): Prom
       const step = spans.find(({ name }) => name === "ask")
       return spans.some(({ name, traceId }) => name.startsWith("POST /api") && traceId === step?.traceId)
     })
+    await tryGlobals(stage)
     await enter(page, "Your message", "four")
     await until(async () => log().includes("asking about four"))
     // Without an open stream, Next.js wants to exit at once.
