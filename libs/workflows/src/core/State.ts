@@ -62,7 +62,7 @@ export class State implements Setting {
   /** The keys of the waits whose events the body has got. */
   readonly received: Set<string> = new Set()
 
-  /** What commits at the end of the replay, or of a new turn: entries, the answers of guards, and waits that give their events back. */
+  /** What commits at the end of the replay, or of a new turn: entries, the answers of guards, changed turns, and waits that give their events back. */
   readonly unrecorded: Set<Step> = new Set()
   readonly markers: Array<Format.Entry> = []
   readonly unused: Array<Format.Entry> = []

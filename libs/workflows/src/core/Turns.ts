@@ -126,8 +126,14 @@ const differenceOf = (state: State, asked: ReadonlyArray<Step>, draws: number): 
   const missing = cursor.missing(isUndoing, turn.position)
   if (missing !== undefined) return lacks(state, missing)
   if (turn.position > cursor.sealed) return undefined
-  const mayAdd = turn.position <= (state.journal.head?.breachedAt ?? -1)
-  const added = mayAdd ? undefined : asked.find(({ request }) => request.isOptional !== true)
+  if (turn.position <= (state.journal.head?.breachedAt ?? -1)) {
+    // The fix of a breach may change these turns once.
+    if (turn.kind === "exact" && draws !== (turn.entry.draws ?? 0)) {
+      state.markers.push({ ...turn.entry, draws: draws || undefined })
+    }
+    return undefined
+  }
+  const added = asked.find(({ request }) => request.isOptional !== true)
   if (added !== undefined) return `its code asks for ${titleOf(added)} at a point that this run has passed`
   const recorded = turn.entry.draws ?? 0
   return turn.kind === "exact" && draws !== recorded
