@@ -23,9 +23,12 @@ export const endSleep = (state: State): Step | undefined => {
 }
 
 /** Lets the added steps go on, although the replay is not over. Returns false if there is none. */
-export const allowAdded = ({ journal, steps }: State, missing: Format.Entry): boolean => {
+export const allowAdded = ({ journal, phase, steps }: State, missing: Format.Entry): boolean => {
+  // An interrupt must not wait for an event that may never come.
+  const mayEnd = ({ dueAt, kind }: Format.Entry): boolean =>
+    phase._tag !== "Stopping" || kind !== "event" || dueAt !== undefined
   const added = steps.open.values().filter(({ entry, isAwaited, key, parent }) =>
-    isAwaited && parent === undefined && journal.entries.has(key) && entry.position === undefined &&
+    isAwaited && mayEnd(entry) && parent === undefined && journal.entries.has(key) && entry.position === undefined &&
     entry.turn === undefined && missing.turn === undefined && entry.startedAt > (missing.endedAt ?? missing.startedAt)
   ).toArray()
   for (const step of added) step.isAdded = step.isProtected = true
