@@ -3,7 +3,7 @@ import { isFinished, type Moment, type Visit } from "../execution/History.ts"
 import * as Names from "../language/Names.ts"
 import { bareWaitOf, mayTake } from "../language/Program.ts"
 import { hasMissed, isFor, valueOf } from "./Events.ts"
-import { ancestorsOf, byAddress, type Facts, titleOf } from "./Facts.ts"
+import { ancestorsOf, byAddress, type Facts, titleOf, jumps } from "./Facts.ts"
 import { breach, type Breaches } from "./Rules.ts"
 
 /** Its commit lies between its two moments. */
@@ -41,7 +41,8 @@ export function* check(run: Facts): Breaches {
     if (at < 0 && !isOfEarlierRound && !isCutOff) {
       yield breach("eventKept", `no wait of ${run.key} has got ${value}, and it is not unread`)
     }
-    const before = run.restarts > 0
+    // The journal is shown in the order of its times.
+    const before = run.restarts > 0 || (run.hasBreach && run.has(jumps))
       ? unread.slice(0, Math.max(0, unread.indexOf(value)))
       : all.slice(0, Math.max(0, at))
     const later = sent.find((other) =>
