@@ -97,7 +97,8 @@ function* markers(run: Facts): Breaches {
 
 function* sleeps(run: Facts): Breaches {
   const { number } = run.history.program
-  for (const op of run.has(jumps) ? [] : run.ops) {
+  // A sleep that the older release lacks is stored with its time in the past, and does not wait.
+  for (const op of run.has(jumps) || run.passes[0]?.isOlder ? [] : run.ops) {
     if (op.kind !== "sleep" || op.change !== "renamed" || op.millis < 2 * commitMillis) continue
     const names = [Names.former(number, op), Names.present(number, { ...op, isRenamed: true })]
     const [one, other] = names.map((name) => run.final?.steps.find((step) => step.name === name))
