@@ -37,7 +37,7 @@ export const end = (state: State, step: Step, attempted?: Attempted): void => {
   // The result drops the ticket from the journal, so the step releases its place first.
   if (entry.ticket !== undefined && attempted === undefined) {
     state.steps.move(step, "working")
-    return state.act({ _tag: "Release", step })
+    return state.act({ _tag: "Release", step, attempted: { _tag: "Parked" } })
   }
   if (outlastsBody && (step.isInDoubt || (attempted ?? entry.attempts) !== undefined)) {
     const text = "was stopped without a result, so it is not undone. Check whether it has taken effect"

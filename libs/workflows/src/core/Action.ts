@@ -4,6 +4,7 @@ import type * as Format from "../journal/Format.ts"
 import type { Ending, Outcome } from "./Phase.ts"
 import type { Step } from "./Step.ts"
 import type { Edits } from "../journal/Labels.ts"
+import type { Attempted } from "./Input.ts"
 
 export type Action =
   /** Gives the body the result in the entry of the step. The answer is `Rest`, unless the step is within another one. */
@@ -21,8 +22,8 @@ export type Action =
   | { readonly _tag: "Bound"; readonly step: Step }
   /** Tells the attempt of the step to end. Its answer is still `Attempted`. */
   | { readonly _tag: "Abort"; readonly step: Step }
-  /** Gives up the places of an aborted step that has no attempt. The answer is `Attempted`. */
-  | { readonly _tag: "Release"; readonly step: Step }
+  /** Gives up the places of a step that has no attempt. The answer is `Attempted`, with this outcome. */
+  | { readonly _tag: "Release"; readonly step: Step; readonly attempted: Attempted }
   /** Stores that the run is undoing, and interrupts its children if it is interrupted. The answer is `Marked`. */
   | { readonly _tag: "MarkUndoing"; readonly failure: Exits.Json | undefined }
   /** Ends the body, and runs its finalizers. The answer is `Rest`. */

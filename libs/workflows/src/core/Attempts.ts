@@ -216,9 +216,13 @@ const onError = (state: State, step: Step, failed: Extract<Attempted, { _tag: "E
   const isTimeUp = !isLost && now - series[0] >= policy.forMillis
   const isLast = isMistake || count - series[1] >= policy.attemptsMax || isTimeUp ||
     (before.lost ?? 0) >= Limits.lostAttemptsMax
+  // A result drops the ticket from the journal, so the step releases its place first.
+  if (isLast && !isLate && ticket !== undefined) {
+    state.steps.move(step, "working")
+    return state.act({ _tag: "Release", step, attempted: { ...failed, isMistake: true } })
+  }
   if (isLast && !isLate) {
     state.save(step, { attempts: { ...attempts, series: undefined, lost: undefined }, dueAt: undefined, ticket })
-    if (ticket !== undefined) state.act({ _tag: "Cut", step })
     return exhaust(state, step, `${titleOf(step)} has failed in attempt ${count}: ${error}`, cause)
   }
   const millis = isLost

@@ -101,8 +101,8 @@ export class AttemptRunner {
     this.owner.checkAt(running.timeoutAt)
   }
 
-  release(step: Step): void {
-    this.start(step, (running) => this.end(step, running, { _tag: "Parked" }))
+  release(step: Step, attempted: Task.Ended): void {
+    this.start(step, (running) => this.end(step, running, attempted))
   }
 
   /** Ends what runs for a step, and gives up its place in a limit. */

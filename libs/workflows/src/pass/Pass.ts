@@ -205,7 +205,7 @@ export class Pass {
       case "Abort":
         return jobs.abort(action.step)
       case "Release":
-        return jobs.release(action.step)
+        return jobs.release(action.step, action.attempted)
       case "MarkUndoing":
         this.marking = Effect.runForkWith(dependencies.context)(
           Effect.map(Effect.exit(owner.markUndoing(body, action.failure)), (exit) =>

@@ -112,3 +112,20 @@ transcript(
     end: Paused
   `
 )
+
+transcript(
+  "a last attempt that ends with its process releases its place before its result",
+  `
+  > step pay limited
+    commit start, pay (open)
+    commit pay (open)
+    admit pay
+  > admit pay
+    attempt 1 of pay
+  > pay is slow
+    commit pay (running)
+  > crash
+  > step pay limited
+    release pay
+  `
+)

@@ -113,6 +113,8 @@ class Player {
           : { isAround: true, isUnreached: () => words[0] === "above" }
         return this.input({ _tag: "Drop", key: stepOf(second)!.key, compensation })
       }
+      case "admit":
+        return this.input({ _tag: "Admitted", step: stepOf(second)!, turn: { isReserved: true, at: 0, waitsFor: "" } })
       case "stop":
         return this.input({ _tag: "Stop", key: `step/${second}` })
       case "send": {
@@ -204,7 +206,7 @@ const remarksOf = (entry: Format.Entry): string => {
 }
 
 /**
- * `step pay with undo`, `step pay 2 times`, `step pay interruptible`, `call stock`, `sleep nap 5000`, `wait Paid` or `wait Paid 5000`.
+ * `step pay with undo`, `step pay 2 times`, `step pay interruptible`, `step pay limited`, `call stock`, `sleep nap 5000`, `wait Paid` or `wait Paid 5000`.
  * `take` waits for an event that repeats.
  */
 const requestOf = (word: string, name: string, [first, second]: ReadonlyArray<string>): Request => {
@@ -222,7 +224,8 @@ const requestOf = (word: string, name: string, [first, second]: ReadonlyArray<st
   const policy = {
     ...defaults,
     isInterruptible: first === "interruptible",
-    attemptsMax: second === "times" ? Number(first) : Infinity
+    attemptsMax: second === "times" ? Number(first) : Infinity,
+    ...first === "limited" && { attemptsMax: 1, atEnd: "fail" as const, limit: [{ key: "one", concurrent: 1 }] }
   }
   return { kind: word as Format.Kind, name, policy, outlastsBody: hasUndo || word === "call" }
 }
