@@ -121,6 +121,11 @@ function* begun(run: Facts): Breaches {
       // The loser of a race need not begin.
       if (ancestorsOf(visit).some(({ op }) => op.kind === "race" || op.kind === "any")) continue
 
+      // Beside an async function that has lost, a forgotten branch looks like a part of that (`undetected.md`).
+      const hasLoser = pass.visits.some((other) =>
+        other.ended === undefined && ancestorsOf(other).some(({ op }) => op.kind === "race" || op.kind === "any")
+      )
+      if (hasLoser && ancestorsOf(visit).some(({ op }) => op.kind === "detach")) continue
       const isMissing = op.kind === "step"
         ? !op.isLimited &&
           !run.works.some((work) => work.visit.address === address)
