@@ -1,7 +1,7 @@
 /** The rules for what a body gets from its operations. Source: `workflows.md`, "Replays". */
 import type { Visit } from "../execution/History.ts"
 import { errorCode } from "../execution/Service.ts"
-import { isLeaf, type Step, changeOf } from "../language/Program.ts"
+import { isLeaf, type Step } from "../language/Program.ts"
 import { byAddress, commitMillis, type Facts, jumps, type Seen, titleOf } from "./Facts.ts"
 import { breach, type Breaches } from "./Rules.ts"
 
@@ -98,8 +98,8 @@ function* duration(run: Facts, visit: Seen): Breaches {
   const from = run.firstVisit(visit).begun.millis
   if (millis === undefined || run.has(jumps, from - commitMillis, ended.millis)) return
 
-  // The older release does not store each sleep, so an added one looks like an old one.
-  if ((changeOf(op) !== undefined && run.passes[0]!.isOlder) || run.isMended) return
+  // The older release does not store each sleep, so after a change one may count from the start of another.
+  if ((run.hasChanges && run.passes[0]!.isOlder) || run.isMended) return
   const last = Math.min(
     ...run.visits.filter(({ address }) => address === visit.address).map(({ ended }) => ended?.millis ?? Infinity)
   )
