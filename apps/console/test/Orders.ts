@@ -55,7 +55,7 @@ const programOf = (recounted: Set<string>, shipped: Array<number>) =>
     })),
     Reminder.toLayer(() => Workflows.sleep("a month", "30 days")),
     Parcel.toLayer(() => Workflows.step("pack", Effect.sleep(300))),
-    Order.toLayer(Effect.fnUntraced(function*({ item, number }) {
+    Workflows.configure(Order, { onError: "fail" }).toLayer(Effect.fnUntraced(function*({ item, number }) {
       yield* Effect.orDie(Stock.call("boxes").Add({ count: -1 }))
       const pay = ({ attempt }: Workflows.Attempt) =>
         attempt <= (item === "cocoa" ? 3 : 2)

@@ -86,7 +86,7 @@ describe("a replay", () => {
     const broken: Body = async (run) => addUpTheInvoice(await run.step("load", () => ({})))
     const file = await savedAfter("1 second", broken)
     const { difference, error, status } = await replayOn(file, broken)
-    expect([status, difference]).toEqual(["failed", undefined])
+    expect([status, difference]).toEqual(["paused", undefined])
     expect(stackOf(error)).toMatch(/^TypeError.*\n +at addUpTheInvoice .*SavedRuns.test.ts.*:\d+/)
     expect(
       await replayOn(file, async (run) => {
@@ -97,7 +97,7 @@ describe("a replay", () => {
       status: "running",
       waits: [{ kind: "step", name: "mail" }],
       difference: expect.stringMatching(
-        /^the saved run has died: Cannot read.*, but the replay waits for the step "mail"$/
+        /^the saved run is paused: Cannot read.*, but the replay waits for the step "mail"$/
       )
     })
   })

@@ -9,7 +9,7 @@ import { TermsOf } from "@dkv/workflows/owner/Admission"
 import * as OptionChecks from "@dkv/shards/base/OptionChecks"
 import * as ValueText from "@dkv/shards/base/ValueText"
 import * as StepOptions from "@dkv/workflows/steps/StepOptions"
-import { PausesAtDefect } from "@dkv/workflows/body/Body"
+import { OnError } from "@dkv/workflows/body/Errors"
 
 /** All steps and runs with the same key share a limit, on all runners. */
 export interface Limit {
@@ -32,7 +32,7 @@ export interface Settings<Payload> {
   readonly limit?: Limits | ((payload: Payload) => Limits)
   /** The first labels of a run. It has them also while it waits for a limit. */
   readonly labels?: ((payload: Payload) => Labels.Given) | undefined
-  /** What follows if the body throws an error that is no `Failure`, or dies. A paused run undoes nothing, and waits for a resume. Default `fail`. */
+  /** What follows if the body throws an error that is no `Failure`, or dies. A paused run undoes nothing, and waits for a resume. Default `pause`. */
   readonly onError?: "pause" | "fail" | undefined
 }
 
@@ -59,13 +59,13 @@ export const configure = <
   Error extends Schema.Top
 >(
   workflow: Workflow.Workflow<Name, Payload, Success, Error>,
-  { labels, limit, onError = "fail", retention, ...others }: Settings<Payload["Type"]>
+  { labels, limit, onError, retention, ...others }: Settings<Payload["Type"]>
 ): Workflow.Workflow<Name, Payload, Success, Error> => {
   OptionChecks.refuseSurplus(`the settings of ${workflow._tag}`, others, ["retention", "limit", "labels", "onError"])
-  if (onError !== "pause" && onError !== "fail") {
+  if (onError !== undefined && onError !== "pause" && onError !== "fail") {
     throw new Error(`onError of ${workflow._tag} is ${ValueText.shown(onError)}: write "pause" or "fail"`)
   }
-  const pausing = onError === "pause" ? workflow.annotate(PausesAtDefect, true) : workflow
+  const pausing = onError === undefined ? workflow : workflow.annotate(OnError, onError)
   const kept = retention === undefined ? pausing : withRetention(pausing, retention)
   if (limit === undefined && labels === undefined) return kept
   if (typeof limit !== "function") rulesOf(limit)

@@ -44,7 +44,7 @@ import type { Limit } from "./WorkflowSettings.ts"
 import { unlessRecorded } from "@dkv/workflows/body/InvalidTime"
 
 export { emit, event } from "@dkv/workflows/Events"
-export { start, type StartOptions } from "@dkv/workflows/starts/StartWithOptions"
+export { join, start, type StartOptions } from "@dkv/workflows/starts/StartWithOptions"
 export { label, log } from "@dkv/workflows/steps/LabelsAndLog"
 export * from "./admin/runs/RunAdmin.ts"
 export { changes } from "./admin/Subscriptions.ts"

@@ -34,10 +34,13 @@ import { InWorker } from "@dkv/shards/storage/space/Overdraft"
 import * as KeptFrames from "./body/KeptFrames.ts"
 import * as Globals from "./turns/Globals.ts"
 import * as AsyncContexts from "@dkv/shards/base/AsyncContexts"
+import * as FirstPayload from "./journal/FirstPayload.ts"
+import * as NextRun from "./starts/NextRun.ts"
+import * as StartRequests from "./starts/StartRequests.ts"
 
 type Engine = WorkflowEngine.WorkflowEngine["Service"]
 
-export interface Parts extends StartWithOptions.Parts, Children.Parts {
+export interface Parts extends StartWithOptions.Parts, Omit<Children.Parts, "rerun"> {
   readonly start: Start
   readonly offer: OfferedStart.Offer
   readonly subscribe: Subscribe
@@ -75,6 +78,12 @@ export const make = (given: Parts): Engine => {
       Effect.asVoid
     )
 
+  const rerun: Children.Parts["rerun"] = (start) =>
+    StartRequests.send(parts, start, { ifExists: "rerun", event: undefined }).pipe(
+      Effect.catchTag("Refused", Effect.die),
+      Effect.andThen(NextRun.advance(parts, start.envelope.address, [start.envelope.requestId]))
+    )
+
   const execute = Effect.fnUntraced(function*(workflow: Workflow.Any, options: Execution) {
     const { detached = false, discard = false, executionId, payload } = options
     if (detached && !discard) return yield* Effect.die(`${workflow._tag}.execute: detached requires discard`)
@@ -108,38 +117,49 @@ export const make = (given: Parts): Engine => {
     )
     const span = Spans.toPassOn(fiber.context)
     const ownKey = String(workflow.idempotencyKey(payload)).slice(0, Limits.namePartLengthMax)
+    const written = fiber.getRef(FirstPayload.Given) ?? FirstPayload.withoutDefaults(workflow.payloadSchema.fields, own)
     const start: Format.Row = {
       envelope: { ...envelope, ...span && AsyncContexts.as(AsyncContexts.other, () => Spans.traceOf(span)) },
       key: "",
       ownKey,
+      digest: FirstPayload.digestOf(own, written),
       isUndo: body?.state.isUndoing || body?.state.journal.start!.isUndo,
       caller: fiber.getRef(CallingUser)
     }
+    const differs: Differs = (found) => given?.mayDiffer !== true && FirstPayload.differs(found, start, written)
     if (isRequest) return yield* Effect.as(StartWithOptions.request(parts, start, given), executionId)
     if (body !== undefined && transaction === undefined) {
       const name = Format.childNameOf(Format.referenceOf(envelope.address))
       if (!discard) Steps.checkNotHeld(body, { kind: "child", name }, rulesOf(workflow, payload))
       const heldKeys = discard ? [] : [...new Set(Steps.heldKeys(body.state.journal))]
-      const result = yield* Children.perform(parts, body, {
+      const result = yield* Children.perform({ ...parts, rerun }, body, {
         schemas: workflow,
         start: heldKeys.length === 0 ? start : { ...start, heldKeys },
         isAwaited: !discard,
-        isLinked: !detached
+        isLinked: !detached,
+        mayDiffer: given?.mayDiffer === true,
+        differs
       })
       return discard ? executionId : result
     }
     if (discard) {
       const plain: Effect.Effect<unknown, unknown> = transaction === undefined
-        ? begin(parts, start)
+        ? Effect.flatMap(begin(parts, start), (found) => refuseOther(found, start, differs))
         : RunRequests.start(parts, start)
       const key = given?.idempotencyKey
-      yield* Effect.orDie(key === undefined ? plain : StartWithOptions.unlessRepeated(parts, start, key, plain))
+      const repeat = Effect.flatMap(
+        orPersistenceError(RunRequests.find(store, envelope.address)),
+        (found) => refuseOther(found, start, differs)
+      )
+      yield* Effect.orDie(key === undefined ? plain : StartWithOptions.unlessRepeated(parts, start, key, plain, repeat))
       return executionId
     }
     if (transaction !== undefined) return yield* Effect.die(waitsInTransaction(workflow))
     const { suspendedRetrySchedule: schedule } = options
-    const wait = call(parts, start, schedule)
-    const { exit } = yield* schedule === undefined ? duplicates.share(`${workflow._tag}/${executionId}`, wait) : wait
+    const wait = call(parts, start, differs, schedule)
+    const { exit } = yield* schedule === undefined
+      ? duplicates.share(`${workflow._tag}/${executionId}/${given?.mayDiffer ?? start.digest}`, wait)
+      : wait
     return yield* Effect.flatten(Effect.orDie(Exits.decode(workflow, exit)))
   })
 
@@ -282,6 +302,12 @@ const deferredResult = (
     return yield* WaitSteps.event(body, deferred, { isOwn: true, isOptional: !isReplayed })
   }))
 
+type Differs = (found: RunRequests.Found) => boolean
+
+/** A run that is being replaced no longer has its key. */
+const refuseOther = (found: RunRequests.Found | undefined, start: Format.Row, differs: Differs): Effect.Effect<void> =>
+  found !== undefined && !found.isReplaced && differs(found) ? Effect.die(FirstPayload.refusal(start)) : Effect.void
+
 /** Starts a run. Returns the one that was there before, if any. A caller that waits gives its `replies`. */
 const begin = Effect.fnUntraced(function*(parts: OwnParts, start: Format.Row, replies?: Subscription) {
   const hasSpace = yield* parts.reserve.forNewWork(2 * JSON.stringify(start).length)
@@ -310,13 +336,14 @@ const begin = Effect.fnUntraced(function*(parts: OwnParts, start: Format.Row, re
 
 /** Starts a run, and waits for its end. A watch brings that, so the schedule only limits the wait for a suspended run. */
 const call = Effect.fnUntraced(
-  function*(parts: OwnParts, start: Format.Row, schedule: Execution["suspendedRetrySchedule"]) {
+  function*(parts: OwnParts, start: Format.Row, differs: Differs, schedule: Execution["suspendedRetrySchedule"]) {
     let replies = yield* parts.subscribe(start.envelope.requestId)
     let earlier = yield* begin(parts, start, replies)
     while (earlier?.isReplaced === true) {
       yield* untilAnswered(RunRequests.awaitReplacement(parts.store, earlier.start))
       earlier = yield* begin(parts, start)
     }
+    yield* refuseOther(earlier, start, differs)
     const { address, requestId } = (earlier?.start ?? start).envelope
     const run = { address, requestId }
     if (earlier?.result?._tag === "Complete") return { exit: earlier.result.exit, run }

@@ -10,7 +10,8 @@ import * as Limits from "@dkv/shards/base/Limits"
 import * as Names from "@dkv/shards/base/Names"
 
 /**
- * Defines an event. With `repeats`, each wait takes the next one of this name. Without it, this is `DurableDeferred.make`.
+ * Defines an event. With `repeats`, each wait takes the next one of this name. With `repeats: false`, it is a flag that
+ * each wait gets. Without the option, a run that has got it pauses at a further wait.
  *
  * **Example** (Answer each message)
  *
@@ -25,14 +26,14 @@ import * as Names from "@dkv/shards/base/Names"
  */
 export const event = <Success extends Schema.Top = Schema.Void>(
   name: string,
-  { repeats = false, success, ...others }: {
+  { repeats, success, ...others }: {
     readonly success?: Success | undefined
     readonly repeats?: boolean | undefined
   } = {}
 ): DurableDeferred.DurableDeferred<Success> => {
   OptionChecks.refuseSurplus(`the event ${name}`, others, ["success", "repeats"])
   if (name.length > Limits.nameLengthMax) throw new Error(Names.tooLong("the name of the event", name))
-  if (typeof repeats !== "boolean") {
+  if (repeats !== undefined && typeof repeats !== "boolean") {
     throw new Error(`repeats of the event ${name} must be true or false, and is ${ValueText.shown(repeats)}`)
   }
   return Object.assign(DurableDeferred.make(name, { success }), { repeats })
@@ -46,7 +47,7 @@ export interface EmitOptions {
 /**
  * Sends an event to the run with this key. In a handler or a body, it is part of the commit.
  *
- * One that repeats fails with `ActorError` if its run has finished or has too many unread ones, or if the cluster does not answer.
+ * It fails with an `ActorError` that has a `reason` if no run can take it. One that repeats also fails if the cluster does not answer.
  * A single one waits for the cluster. Both may be interrupted when the layer of `Actors` or its client closes. The event may still have
  * been stored then.
  */

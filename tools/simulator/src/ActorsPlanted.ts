@@ -180,8 +180,8 @@ export const planted: ReadonlyArray<Planted> = [
     name: "give up a step that may have taken effect",
     breaks: [rules.money, rules.undone],
     file: "libs/workflows/src/core/Attempts.ts",
-    find: "? Limits.lateAttemptsMax",
-    replace: "? 0"
+    find: "(outlastsBody !== true && late >= Number(step.isInDoubt))",
+    replace: "(late >= Number(step.isInDoubt))"
   },
   {
     name: "forget the steps that a crashed runner had begun",

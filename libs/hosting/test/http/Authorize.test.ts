@@ -191,7 +191,7 @@ it("a run gets the key that authorize has allowed, and no parent from its payloa
   expect(await app.workflows.show(Daily, "monday")).toMatchObject({ key: "monday", parents: [] })
 })
 
-it("a run whose payload no longer fits is shown only to those who may read its result", async () => {
+it("a start with another payload does not show the run of its key", async () => {
   const { app, ask } = await start({
     authorize: ({ action }, { headers }) => action === "execute" || headers.get("user") === "admin"
   })
@@ -202,8 +202,7 @@ it("a run whose payload no longer fits is shown only to those who may read its r
     async run() {}
   })
   await app.deploy({ workflows: [Next], expose: [Next] })
-  expect(await ask("guest", "/execute/Order", { id: "one", to: "me" })).toBe(403)
-  expect(await ask("admin", "/execute/Order", { id: "one", to: "me" })).toMatchObject({ status: "completed" })
+  expect(await ask("guest", "/execute/Order", { id: "one", to: "me" })).toBe(409)
 })
 
 it.each([

@@ -15,7 +15,7 @@ it.each<[string, (run: Run, work: () => number) => Promise<unknown>]>([
   ["paused .*Response cannot be stored", (run, work) => run.step("fetch", () => new Response(String(work())))],
   ["paused .*belongs in the body", (run, work) => run.step("inner", () => work() && run.undo(work))],
   ["paused .*move it to the body", (run, work) => run.step("outer", async () => [work(), await run.now()])],
-  ["failed .*another one in each replay", (run, work) => run.step("a", work).then(() => run.execute(Random, {}))],
+  ["paused .*another one in each replay", (run, work) => run.step("a", work).then(() => run.execute(Random, {}))],
   [
     "paused .*fetch failed: refused",
     (run, work) =>

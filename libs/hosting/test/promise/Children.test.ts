@@ -1,7 +1,7 @@
 /** Children that outlast their retention, belong to others, or wait for their parents. */
 import { Effect, Schema } from "effect"
 import { Workflow } from "effect/workflow"
-import { expect, it, onTestFinished, vi } from "vitest"
+import { expect, it } from "vitest"
 import { actor, event, Failure, workflow, type WorkflowRun } from "../../src/promise.ts"
 import { flowOf, keysOf, Go, open } from "./Programs.ts"
 
@@ -79,39 +79,6 @@ it("a child is kept as long as its failed parent, for a restart", async () => {
   await app.workflows.repair(Flow, "a", { action: "restart" })
   await app.skip("30 days")
   expect([paid, (await app.workflows.list({})).items]).toEqual([["a"], []])
-})
-
-it("later runs with the key of a failed parent do not keep its child", async () => {
-  const { paid, Pay } = payments()
-  const Flow = workflow("Flow", {
-    key,
-    retention: "1 day",
-    async run(run) {
-      await run.execute(Pay, { id: "a" })
-      await run.sleep("make", "1 hour")
-      throw new Failure("no carrier")
-    }
-  })
-  const app = await open({ workflows: [Flow, Pay] })
-  for (let day = 0; day < 10; day++) {
-    await app.start(Flow, { id: "a" })
-    await app.skip("26 hours")
-  }
-  expect(paid).toEqual(["a", "a"])
-})
-
-it("a new run warns that it gets the child of an earlier run with its key", async () => {
-  const spy = vi.spyOn(console, "log").mockImplementation(() => {})
-  onTestFinished(() => spy.mockRestore())
-  const { Pay } = payments()
-  const Flow = flowOf((run) => run.execute(Pay, { id: "a" }))
-  const app = await open({ workflows: [Flow, Pay] })
-  await app.execute(Flow, { id: "a" })
-  await app.skip("1 hour")
-  await app.workflows.repair(Flow, "a", { action: "purge" })
-  expect(spy.mock.calls).toEqual([])
-  await app.execute(Flow, { id: "a" })
-  expect(spy.mock.calls.join()).toContain("which an earlier run with its key has finished")
 })
 
 it.for(["start", "execute"] as const)(

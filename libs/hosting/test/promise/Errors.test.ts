@@ -67,11 +67,16 @@ const arrivalsOf = async (make: () => unknown) => {
   const raise = async () => Promise.reject(make())
   const seen: Array<any> = []
   const Thrower = actor("Thrower", { initial: 0, calls: { raise } })
-  const Child = workflow("Child", { key, run: raise })
+  const Child = workflow("Child", { key, onError: "fail", run: raise })
   const Flow = flowOf(async (run) => {
     const step = run.step("raise", raise, { retry: { attempts: 1, then: "fail" } })
     const errors = await Promise.all(
-      [step, run.call(Thrower, "a").raise(), run.execute(Child, { id: "a" })].map(caught)
+      // A body never gets the defect of a handler.
+      [
+        step,
+        make() instanceof Failure ? run.call(Thrower, "a").raise() : run.execute(Child, { id: "b" }),
+        run.execute(Child, { id: "a" })
+      ].map(caught)
     )
     await run.sleep("replay", "1 hour")
     seen.push(make() instanceof Failure ? errors[0] : errors[0].cause, ...errors.slice(1))
@@ -149,7 +154,9 @@ it("a run that returns Promise.allSettled completes, and undoes nothing", async 
     Promise.allSettled([
       run.step("pay", () => "paid", { undo: (result) => undone.push(result) }),
       run.step("decline", decline),
-      run.call(Shop, "a").die()
+      run.step("die", () => run.call(Shop, "a").die(), { retry: { attempts: 1, then: "fail" } }).catch(({ cause }) =>
+        Promise.reject(cause)
+      )
     ])
   )
   const app = await open({ actors: [Shop], workflows: [Flow], expose: [Flow], strict: false })

@@ -38,13 +38,6 @@ const lastLabels: Record<string, (run: WorkflowRun, finish: () => Promise<void>)
     await run.sleep("first", "1 hour")
     run.label({ stage: "busy" })
     throw new Failure("no")
-  },
-  "follows a result that the body has got twice": async (run, finish) => {
-    await run.execute(Child, one)
-    await run.sleep("first", "1 hour")
-    run.label({ stage: "busy" })
-    await run.execute(Child, one)
-    await finish()
   }
 }
 

@@ -1,7 +1,7 @@
 /** Ordinary programs that need more than steps in a row. */
 import { setTimeout } from "node:timers/promises"
 import { expect, it, onTestFinished, vi } from "vitest"
-import { event, Failure, type Run, workflow } from "../../src/promise.ts"
+import { event, type Run, workflow } from "../../src/promise.ts"
 import { Box, flowOf, Go, open } from "./Programs.ts"
 
 type Code = (run: Run<{ id: string; round: number }>, round: number) => Promise<unknown>
@@ -156,20 +156,6 @@ it("an interrupt reaches a run that this one has started, and none that was ther
   await app.skip("1 hour")
   const statuses = await Promise.all(["old", "new"].map(async (id) => (await app.workflows.show(Other, id)).status))
   expect(statuses).toEqual(["suspended", "failed"])
-})
-
-it("a Failure in the undo of a step is logged, and the next undo follows", async () => {
-  const logged = logOf()
-  const undone: Array<string> = []
-  const Flow = flowOf(async (run) => {
-    await run.step("charge", () => {}, { undo: () => undone.push("charge") })
-    await run.step("book", () => {}, { undo: () => (undone.push("book"), Promise.reject(new Failure("too late"))) })
-    throw new Failure("no hotel")
-  })
-  const app = await open({ workflows: [Flow] })
-  await expect(app.execute(Flow, { id: "a" })).rejects.toEqual(new Failure("no hotel"))
-  expect(undone).toEqual(["book", "charge"])
-  expect(logged()).toContain("too late")
 })
 
 it.each([[undefined, 1], [0, 6]])(

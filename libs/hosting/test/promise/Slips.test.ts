@@ -1,5 +1,5 @@
 /** Work that is done is not lost to a slip of the program, or to a repair. */
-import { expect, it, onTestFinished, vi } from "vitest"
+import { expect, it } from "vitest"
 import { Failure, workflow, type WorkflowRun } from "../../src/promise.ts"
 import { flowOf, Go, open } from "./Programs.ts"
 
@@ -10,7 +10,7 @@ class Money {
 /** An order with a bug after its charge. `fix` deploys it without. */
 const order = async (
   bug: (run: WorkflowRun<{ id: string; data?: unknown }>) => unknown,
-  { hasUndo = true, onError }: { hasUndo?: boolean; onError?: "pause" } = {}
+  { hasUndo = true, onError = "fail" }: { hasUndo?: boolean; onError?: "pause" | "fail" } = {}
 ) => {
   const done: Array<string> = []
   const release = (isFixed: boolean) =>
@@ -155,9 +155,11 @@ it.each(
 it("two runs that fail together do not spare their child for each other", async () => {
   const Rates = workflow("Rates", { key: () => "monday", run: (run) => run.sleep("fetch", "1 day") })
   const Middle = workflow("Middle", { key: () => "one", run: (run) => run.execute(Rates, {}) })
-  const Flow = flowOf((run) =>
-    Promise.all([run.execute(Rates, {}), run.execute(Middle, {}), run.sleep("bug", "1 hour").then(typo)])
-  )
+  const Flow = workflow("Flow", {
+    key: ({ id }: { id: string }) => id,
+    onError: "fail",
+    run: (run) => Promise.all([run.execute(Rates, {}), run.execute(Middle, {}), run.sleep("bug", "1 hour").then(typo)])
+  })
   const app = await open({ workflows: [Flow, Middle, Rates] })
   await app.start(Flow, { id: "a" })
   await app.skip("2 days")
@@ -203,19 +205,6 @@ it.each([
   await app.skip("1 minute")
   const restart = app.workflows.repair(Flow, "a", { action: "restart", from })
   await (isAccepted ? restart : expect(restart).rejects.toThrow(`could get the key of "charge"`))
-})
-
-it("a new run with the key of a purged one names the child that it does not start", async () => {
-  const log = vi.spyOn(console, "log").mockReturnValue()
-  onTestFinished(() => log.mockRestore())
-  const Pay = workflow("Pay", { key: () => "17", run: async () => {} })
-  const Flow = flowOf(async (run) => [await run.execute(Pay, {}), await run.start(Pay, {})])
-  const app = await open({ workflows: [Flow, Pay] })
-  await app.execute(Flow, { id: "a" })
-  expect(log.mock.calls.join()).not.toContain("Pay")
-  await app.workflows.repair(Flow, "a", { action: "purge" })
-  await app.execute(Flow, { id: "a" })
-  expect(log.mock.calls.join()).toContain(`does not start the workflow Pay "17"`)
 })
 
 it.each([[0, false], [1, false], [2, false], [3, false], [4, true]])(

@@ -24,7 +24,7 @@ const bodies: Record<string, readonly [status: string, run: (run: WorkflowRun) =
   "a step that is tried again": ["suspended", (run) => run.step("total", () => addUp())],
   "a step that pauses its run": ["paused", (run) => run.step("total", () => addUp(), { retry: { attempts: 1 } })],
   "a step that fails its run": ["failed", (run) => run.step("total", () => addUp(), once)],
-  "a body": ["failed", async () => addUp()],
+  "a body": ["paused", async () => addUp()],
   "an undo": ["suspended", async (run) => {
     await run.step("book", () => {}, { undo: () => addUp() })
     decline()
@@ -77,8 +77,8 @@ const Till = actor("Till", { initial: {}, attempts: 1, calls: { total: () => add
 it("a caller gets the line of the error, and that of its own call", async () => {
   const Bug = flowOf((run) => run.step("total", () => addUp(), once))
   const Declined = workflow("Declined", { key: () => "one", run: (run) => run.step("pay", decline) })
-  const Calling = workflow("Calling", { key: () => "one", run: (run) => run.call(Till, "one").total() })
-  const app = await open({ actors: [Till], workflows: [Bug, Declined, Calling] })
+
+  const app = await open({ actors: [Till], workflows: [Bug, Declined] })
   async function checkOut(call: () => Promise<unknown>): Promise<string> {
     try {
       return String(await call())
@@ -91,7 +91,7 @@ it("a caller gets the line of the error, and that of its own call", async () => 
       ["addUp", () => app.execute(Bug, one)],
       ["decline", () => app.execute(Declined, {})],
       ["addUp", () => app.call(Till, "one").total()],
-      ["addUp", () => app.execute(Calling, {})],
+
       ["async checkOut", () => app.workflows.show(Bug, "none")]
     ] as const
   ) {

@@ -73,13 +73,6 @@ it.each<[string, Code]>([
   expect([await app.state(Stock, "lamp"), (await app.state(Box, "log")).items]).toEqual([1, ["earlier"]])
 })
 
-it("a compensation that catches that error has only one attempt", async () => {
-  defects = 1
-  const { app, fails } = await start(failsAfter((run) => putBack(run).catch(() => {})))
-  await fails()
-  expect(await app.state(Stock, "lamp")).toBe(0)
-})
-
 it("a step that fails after its last attempt gets no further one for its undo", async () => {
   let charges = 0
   const charge = () => (charges++, turns(400).then(() => Promise.reject(new Error("504"))))
@@ -93,42 +86,4 @@ it("a step that fails after its last attempt gets no further one for its undo", 
   await fails()
   expect(charges).toBe(1)
   expect(logged()).toMatch(/"charge".* has no result, so it is not undone/)
-})
-
-it("a compensation that falls back to a second call repeats only that one", async () => {
-  defects = 2
-  const { app, fails } = await start(failsAfter((run) => putBack(run).catch(() => run.call(Stock, "spare").putBack())))
-  await fails()
-  expect([await app.state(Stock, "lamp"), await app.state(Stock, "spare")]).toEqual([0, 1])
-})
-
-it("a call keeps its error if a later compensation has begun, as after an upgrade", async () => {
-  const programOf = (compensation: Code) => ({
-    actors: [Stock],
-    workflows: [flowOf((run) => {
-      run.undo(() => run.step("ask", () => {}).then(() => run.wait(Go)))
-      run.undo(() => compensation(run))
-      return refuse()
-    })]
-  })
-  defects = 1
-  const first = programOf((run) => putBack(run).catch(() => {}))
-  const Flow = first.workflows[0]!
-  const app = await open(first)
-  await app.start(Flow, { id: "a" })
-  await app.skip("1 hour")
-  await app.deploy(programOf(putBack))
-  await app.emit(Flow, "a", Go)
-  await expect(app.execute(Flow, { id: "a" })).rejects.toThrow("no")
-  expect(await app.state(Stock, "lamp")).toBe(0)
-})
-
-it("a compensation that throws an error of its own after that of a handler blocks its run", async () => {
-  defects = 1
-  const { app, Flow } = await start(failsAfter((run) => putBack(run).catch(() => Promise.reject(new Error("a typo")))))
-  await app.skip("1 minute")
-  expect(await app.workflows.show(Flow, "a")).toMatchObject({
-    status: "blocked",
-    error: expect.stringMatching(/a typo/)
-  })
 })

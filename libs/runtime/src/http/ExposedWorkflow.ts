@@ -27,6 +27,7 @@ import { ActorError } from "@dkv/shards/base/errors/ActorError"
 import * as StartWithOptions from "@dkv/workflows/starts/StartWithOptions"
 import type { Options } from "@dkv/workflows/starts/StartRequests"
 import * as Warnings from "@dkv/shards/base/Warnings"
+import * as FirstPayload from "@dkv/workflows/journal/FirstPayload"
 
 export interface ExposedWorkflow {
   readonly entry: Catalog.Workflow
@@ -117,7 +118,9 @@ export const make = (
         return Effect.flatMap(optionsOf(operation), (options) =>
           prepared === undefined
             ? Effect.flatMap(inputOf(operation), (input) => start(workflow as Plain, input as object, options))
-            : start(withKey(workflow, prepared.key!), prepared.input as object, options))
+            : start(withKey(workflow, prepared.key!), prepared.input as object, options)).pipe(
+            Effect.provideService(FirstPayload.Given, payload)
+          )
       }
       const { encode, validate } = checks.get(name)!
       const checked = Effect.flatMap(prepared ? Effect.succeed(prepared.input) : validate(payload), encode)
@@ -145,6 +148,9 @@ const start = (
     Effect.map((id) => ({ id, key: String(workflow.idempotencyKey(payload)) })),
     Effect.provideService(StartWithOptions.Current, options),
     Effect.catchDefect((given) => {
+      if (given instanceof ActorError && given.reason === "OtherPayload") {
+        return Effect.fail(Problem.make("aborted", given.message))
+      }
       const defect = given instanceof ActorError
         ? given.cause ?? new Reserve.NoRoom({ message: given.message })
         : given
@@ -185,7 +191,7 @@ const queue = Effect.fnUntraced(
   }
 )
 
-const codes = { Ended: "aborted", Full: "unavailable", TooLarge: "too_large" } as const
+const codes = { Ended: "aborted", Duplicate: "aborted", Full: "unavailable", TooLarge: "too_large" } as const
 
 /** The same event with the same value succeeds again, so a sender can repeat it. */
 const emit = (

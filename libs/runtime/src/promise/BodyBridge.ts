@@ -36,6 +36,10 @@ export class BodyBridge extends Bridge implements AsyncDriver {
     return this.ownLostEvents?.onRest()
   }
 
+  hasUsed(event: string): boolean {
+    return this.lostEvents.hasUsed(event)
+  }
+
   unread(): ReadonlyArray<string> {
     return this.ownLostEvents?.beforeNextRound() ?? []
   }

@@ -22,6 +22,7 @@ import { refuseArgument, surplusOf } from "@dkv/shards/base/OptionChecks"
 import * as Schemas from "./Schemas.ts"
 import { Current } from "@dkv/workflows/body/Body"
 import { isDeepStrictEqual } from "node:util"
+import * as FirstPayload from "@dkv/workflows/journal/FirstPayload"
 
 type Any<A = unknown> = Effect.Effect<A, unknown, unknown>
 
@@ -74,16 +75,18 @@ export interface Caller {
   readonly send: <D extends Either<AnyActor>>(actor: D, id: string) => Methods<D, "send">
   /** The committed state of an actor. */
   readonly state: <D extends Either<AnyActor>>(actor: D, id: string) => Promise<StateOf<D>>
-  /** Starts a run, and returns its key. The options say what happens if that key has a run. By default, it is kept. */
+  /** Starts a run, and returns its key. The options say what happens if that key has a run. By default, it is kept, and must have the same payload. */
   readonly start: <D extends Either<Workflow.Any>, E extends Either<DurableDeferred.Any> = never>(
     workflow: D,
     payload: PayloadOf<D>,
     options?: StartWithOptions.StartOptions<E, NoInfer<ResultOf<E>>>
   ) => Promise<string>
-  /** Starts a run unless its key has one, and waits for its result. It has the type parameters of `start`, so a program can call either. */
+  /** Starts a run unless its key has one, and waits for its result. With `keep`, that run may have another payload.
+   * It has the type parameters of `start`, so a program can call either. */
   readonly execute: <D extends Either<Workflow.Any>, _ extends Either<DurableDeferred.Any> = never>(
     workflow: D,
-    payload: PayloadOf<D>
+    payload: PayloadOf<D>,
+    options?: { readonly ifExists: "keep" }
   ) => Promise<ResultOf<D>>
   /** Sends an event to the run with this key. */
   readonly emit: <D extends Either<DurableDeferred.Any>>(
@@ -172,7 +175,11 @@ const execution = (
     accepted(workflow._tag, workflow.payloadSchema, payload),
     (copy) => {
       const key = workflow.idempotencyKey(copy)
-      const execute = begin(workflow, copy as never, key) as Any<never>
+      const execute = Effect.provideService(
+        begin(workflow, copy as never, key) as Any<never>,
+        FirstPayload.Given,
+        payload
+      )
       return ActorSteps.match(
         () => execute,
         () =>
@@ -247,11 +254,15 @@ export const make = (perform: Perform): Caller => ({
       unlessMistaken(mistakeOfStart(options), start(workflow, payload, options)),
       "message"
     ),
-  execute: (workflow, payload, surplus?: unknown) => {
-    const mistake = Predicate.isObject(surplus) || typeof surplus === "string"
-      ? "execute takes no third argument: give options to start, and then call execute"
+  execute: (workflow, payload, options?: unknown) => {
+    const mayDiffer = isDeepStrictEqual(options, { ifExists: "keep" })
+    const mistake = !mayDiffer && (Predicate.isObject(options) || typeof options === "string")
+      ? `execute takes only { ifExists: "keep" } as its third argument: give options to start, and then call execute`
       : undefined
-    const executed = unlessMistaken(mistake, execution(workflow, payload, (own, copy) => own.execute(copy)))
+    const executed = unlessMistaken(
+      mistake,
+      execution(workflow, payload, (own, copy) => mayDiffer ? StartWithOptions.join(own, copy) : own.execute(copy))
+    )
     const hasLost = (): boolean => result instanceof OperationPromise && result.hasLost
     const result: Promise<never> = perform(
       Effect.provideService(executed, HasLost, hasLost)

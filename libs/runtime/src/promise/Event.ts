@@ -13,7 +13,7 @@ import { BodyBridge } from "./BodyBridge.ts"
 import type { OperationPromise } from "./OperationPromise.ts"
 
 interface Options {
-  /** Each wait takes the next event of this name. Without it, a run has only the first one. Default false. */
+  /** With true, each wait takes the next event of this name. With false, each gets the first one. By default, a run may get it only once. */
   readonly repeats?: boolean | undefined
 }
 

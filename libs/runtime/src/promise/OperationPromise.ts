@@ -66,6 +66,11 @@ export class OperationPromise<A> extends Promise<A> {
     this.isLeft = this.hasLost
   }
 
+  /** Whether its result has come after it had lost, and no code has got that. */
+  get isIgnored(): boolean {
+    return this.consumers.isAbandoned && !this.consumers.isTaken && !this.hasCallback
+  }
+
   /** Whether no code has wanted its result. The callback of a `then` that has lost still runs, and may have begun work. */
   get isUnread(): boolean {
     return !this.consumers.isTaken && !(this.hasEffect && this.hasCallback)

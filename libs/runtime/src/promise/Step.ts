@@ -75,7 +75,7 @@ export const ask = <A>(
         errorSchema: failureSchema,
         workOf: (result) => workOf(owner, (attempt) => undo(result as A, attempt), true)
       },
-      hasReturned: () => hasReturned,
+      hasReturned: () => hasReturned && !operation.isIgnored,
       hasLost: () => operation.consumers.isAbandoned
     })
     const stop = until === undefined

@@ -237,17 +237,13 @@ const observeRaces = (): void =>
     }
   })
 
-/** A `Failure` joins that of the run, and the next compensation follows. As a defect, it would block the run. */
+/** A `Failure` pauses the run, and joins its error. As a defect, it would block the run. */
 const compensate = (owner: Step.Owner, compensation: () => unknown): Effect.Effect<void> =>
-  Effect.tapError(
-    runInBody(owner, async (bridge) => {
-      try {
-        await compensation()
-      } catch (error) {
-        await bridge.settle()
-        throw error
-      }
-    }),
-    ({ message }) =>
-      Effect.logError(`a compensation of the workflow ${owner.name} "${owner.id}" has failed: ${message}`)
-  ) as Effect.Effect<void>
+  runInBody(owner, async (bridge) => {
+    try {
+      await compensation()
+    } catch (error) {
+      await bridge.settle()
+      throw error
+    }
+  }) as Effect.Effect<void>

@@ -97,12 +97,10 @@ test("a step with a former name serves the runs of both names", function*({ depl
 })
 
 test(
-  "a defect after the end of the journal undoes the run, and is logged",
-  function*({ deploy, logged, outcome, seen, signal, suspend }) {
+  "a defect after the end of the journal pauses the run, and undoes nothing",
+  function*({ deploy, reaches, seen, signal, suspend }) {
     yield* Effect.all([deploy(program(inOrder(step("pay"), go, Effect.die("typo")))), suspend(), signal()])
-    assert.deepStrictEqual([yield* outcome(), seen], ["died: typo", ["pay", "undo pay"]])
-    yield* Effect.sleep(10)
-    assert.lengthOf(logged(`the workflow Flow "one" has died`), 1)
+    assert.deepStrictEqual([(yield* reaches("paused")).error, seen], ["typo", ["pay"]])
   }
 )
 

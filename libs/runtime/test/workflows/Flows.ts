@@ -124,5 +124,6 @@ export const ends = Effect.fnUntraced(function*({ outcome, run, seen }: Effect.S
 export const replay = Workflows.sleep("replay", 1000)
 export const ok = (...all: ReadonlyArray<Body>) => Effect.as(inOrder(...all), "ok")
 export const child = Child.execute({ id: "one" })
+export const childAgain = Workflows.join(Child, { id: "one" })
 export const interrupt = { action: "interrupt" } as const
 export const no = Effect.fail("no")

@@ -11,7 +11,10 @@ import { until } from "../Runners.ts"
 import { failureOf, test } from "../Virtual.ts"
 
 const options = { payload: { key: Schema.String }, idempotencyKey: ({ key }: { readonly key: string }) => key }
-const [Order, Bundle] = [Workflow.make("Order", options), Workflow.make("Order/bundle", options)]
+const [Order, Bundle] = [
+  Workflows.configure(Workflow.make("Order", options), { onError: "fail" }),
+  Workflow.make("Order/bundle", options)
+]
 const Approved = DurableDeferred.make("Approved", { success: Schema.Boolean })
 const Bell = Actor.make("Bell", { state: Schema.Int, initial: 0, calls: [Rpc.make("Ring")] })
 const approve = { action: "signal", event: "Approved", value: true } as const

@@ -19,7 +19,8 @@ import {
   program,
   send,
   step,
-  test
+  test,
+  childAgain
 } from "./Flows.ts"
 
 const nap = Workflows.sleep("nap", 5000)
@@ -88,7 +89,7 @@ test(
   "a race keeps its winner if the body asks for an earlier result again, and then fails beside a step",
   function*(flows) {
     const race = Effect.flatMap(Effect.race(step("taxi", 100), Effect.as(Child.execute({ id: "bus" }), "bus")), book)
-    yield* flows.deploy(program(inOrder(child, atOnce(step("hotel", 1900), inOrder(race, child, no)))))
+    yield* flows.deploy(program(inOrder(child, atOnce(step("hotel", 1900), inOrder(race, childAgain, no)))))
     yield* ends(flows, "failed: no; child,taxi,child,hotel,cancel taxi,undo taxi,undo hotel")
   }
 )
@@ -124,8 +125,8 @@ for (
 }
 
 test("seed 20026: a step that has lost its race before it began does not block a run that fails", function*(flows) {
-  const first = Effect.raceAllFirst([inOrder(step("taxi"), child), inOrder(child, step("bus"))])
-  yield* flows.deploy(program(inOrder(first, Effect.raceAllFirst([child, step("hotel")]), no)))
+  const first = Effect.raceAllFirst([inOrder(step("taxi"), childAgain), inOrder(childAgain, step("bus"))])
+  yield* flows.deploy(program(inOrder(first, Effect.raceAllFirst([childAgain, step("hotel")]), no)))
   assert.strictEqual(yield* flows.outcome(), "failed: no")
 })
 

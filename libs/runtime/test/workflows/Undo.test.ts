@@ -19,7 +19,8 @@ import {
   program,
   refusal,
   step,
-  test
+  test,
+  childAgain
 } from "./Flows.ts"
 
 /** Each takes 2 s, and has the effect "pay". */
@@ -81,20 +82,23 @@ test("in plain Effect, a child without a compensation outlasts the failure of it
   yield* ends(flows, "failed: no; a,b")
 })
 
-for (const [status, attempts] of [["suspended", 10], ["paused", 1]] as const) {
-  test(
-    `a step whose answer was lost is completed and undone if its ${status} run is interrupted`,
-    function*({ deploy, outcome, reaches, repair, seen, start }) {
-      const pay = Workflows.step(
-        "pay",
-        ({ attempt }) => attempt === 1 ? Effect.die("no answer") : Effect.succeed("receipt"),
-        { success: Schema.String, retry: { attempts, delay: "1 hour" }, undo: note }
-      )
-      yield* Effect.all([deploy(program(inOrder(pay, go))), start(), reaches(status), repair({ action: "interrupt" })])
-      assert.deepStrictEqual([yield* outcome(), seen], ["interrupted", ["receipt"]])
-    }
-  )
-}
+test(
+  "a step whose answer was lost is completed and undone if its run is interrupted",
+  function*({ deploy, outcome, reaches, repair, seen, start }) {
+    const pay = Workflows.step(
+      "pay",
+      ({ attempt }) => attempt === 1 ? Effect.die("no answer") : Effect.succeed("receipt"),
+      { success: Schema.String, retry: { delay: "1 hour" }, undo: note }
+    )
+    yield* Effect.all([
+      deploy(program(inOrder(pay, go))),
+      start(),
+      reaches("suspended"),
+      repair({ action: "interrupt" })
+    ])
+    assert.deepStrictEqual([yield* outcome(), seen], ["interrupted", ["receipt"]])
+  }
+)
 
 const waits: Record<string, Body> = { sleep: DurableClock.sleep({ name: "nap", duration: 3000 }), event: go, child }
 
@@ -132,7 +136,7 @@ const plainWork = Effect.promise(() => Promise.resolve())
 
 for (
   const [name, body] of Object.entries({
-    "asks again for an earlier result": inOrder(child, slow, Workflows.sleep("nap", 100), child, no),
+    "asks again for an earlier result": inOrder(child, slow, Workflows.sleep("nap", 100), childAgain, no),
     "has begun a step after its last result": inOrder(child, slow, Effect.repeat(plainWork, { times: 50 }), no)
   })
 ) {

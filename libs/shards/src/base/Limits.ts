@@ -367,12 +367,6 @@ export const stepMillis: number = 10 * 60_000
 export const stepRetryMillis: number = 24 * 3_600_000
 export const stepPauseMillisMax = 60_000
 
-/** A step with an undo that has begun gets so many attempts after its run has stopped waiting for it. Then it is logged, and left. */
-export const lateAttemptsMax = 6
-
-/** The same for a call whose answer the body needs for its compensation. An actor answers after most outages. */
-export const lateCallsMax = 30
-
 /** A run that stops looks at so many of the runs that wait for it, to find out whether its child is among them. */
 export const ancestorsMax = 1000
 

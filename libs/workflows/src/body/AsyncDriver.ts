@@ -2,6 +2,8 @@
 export interface AsyncDriver {
   /** The function has gone as far as it can. Returns why its run must pause, if it must. */
   readonly onRest: () => string | undefined
+  /** Whether its code has used this single event. */
+  readonly hasUsed: (event: string) => boolean
   /** The keys of the waits whose results it has not used. */
   readonly unread: () => ReadonlyArray<string>
   /** Its branches get no further result. */

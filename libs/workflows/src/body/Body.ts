@@ -7,25 +7,26 @@ import { Workflow, WorkflowEngine } from "effect/workflow"
 import * as Limits from "@dkv/shards/base/Limits"
 import type { Input } from "../core/Input.ts"
 import { nameOf, withoutNumber } from "../core/Numbering.ts"
-import type { BodyEnd, Ending, Failure, Outcome, Style } from "../core/Phase.ts"
+import type { BodyEnd, Ending, Outcome, Style } from "../core/Phase.ts"
 import type { State } from "../core/State.ts"
 import { mayNeedCompensation, type Request, type Step } from "../core/Step.ts"
 import * as Exits from "../journal/Exits.ts"
 import * as Format from "../journal/Format.ts"
 import type { AsyncDriver } from "./AsyncDriver.ts"
-import { FailedUndoCalls } from "./FailedUndoCalls.ts"
 import { BodyScheduler } from "./BodyScheduler.ts"
 import { Finalizers, type Undo } from "./Finalizers.ts"
 import { FiberWatch, forStep } from "./FiberWatch.ts"
-import { type Instance, isUnstorable, Mistake, type Task, unstorable, Within } from "./Task.ts"
+import { type Instance, type Task, unstorable, Within } from "./Task.ts"
 import type { AsyncResource } from "node:async_hooks"
 import * as AsyncContexts from "@dkv/shards/base/AsyncContexts"
 import * as Spans from "@dkv/shards/base/Spans"
 import * as Slices from "../turns/Slices.ts"
-import { Surroundings } from "../turns/Surroundings.ts"
+import { Surroundings, textOf } from "../turns/Surroundings.ts"
 import * as KeptFrames from "./KeptFrames.ts"
 import * as TurnServices from "./TurnServices.ts"
 import * as Names from "@dkv/shards/base/Names"
+import { Errors } from "./Errors.ts"
+import * as CallSites from "@dkv/shards/base/CallSites"
 
 export interface Definition {
   readonly workflow: Workflow.Any
@@ -76,6 +77,7 @@ export class Body {
   readonly instance: Instance
   readonly fibers: BodyScheduler
   readonly finalizers: Finalizers = new Finalizers()
+  readonly errors: Errors = new Errors()
   readonly dependencies: Dependencies
   readonly surroundings: Surroundings
   /** An async function needs none. */
@@ -111,7 +113,7 @@ export class Body {
   /** The fibers that have got late results. */
   private readonly late: Array<Fiber.Fiber<unknown, unknown>> = []
   private continued: BodyEnd | undefined
-  private failedUndoCalls: FailedUndoCalls | undefined
+  private failedUndos = 0
 
   constructor(dependencies: Dependencies, host: Host) {
     const { context, definition } = this.dependencies = dependencies
@@ -169,6 +171,13 @@ export class Body {
     return false
   }
 
+  /** The code that is calling may mean two things, so the run pauses until the program says which. A run that stops does neither. */
+  pauseAtDoubt(text: string): void {
+    const { state: { phase, turn }, surroundings } = this
+    if (turn.kind !== "new" || phase._tag === "Stopping" || !surroundings.isOpen) return
+    surroundings.breach ??= textOf(CallSites.lineOf(CallSites.capture(undefined, 40)), text)
+  }
+
   /** The name of a step that may be repeated. Compensations count apart, because the body may get less far in a replay. */
   numbered(kind: Format.Kind, given: string): string {
     const name = this.state.isUndoing ? `undo: ${given}` : given
@@ -223,7 +232,7 @@ export class Body {
     if (parent !== undefined) return take()
     const kept = this.kept?.get(key)
     this.kept?.delete(key)
-    if (this.state.isUndoing) (this.failedUndoCalls ??= new FailedUndoCalls(this.state)).onResult(step)
+
     this.move(isLate ? () => kept?.forEach((one) => this.resumeLate(one, step)) : take)
   }
 
@@ -234,10 +243,27 @@ export class Body {
 
   /** Decodes a recorded result. If it does not fit, the run is blocked. */
   decode(task: Exits.Schemas & Pick<Task, "kind" | "name">, exit: Exits.Json | undefined): Effect.Effect<Exits.Any> {
-    return this.orBlock(
+    const decoded = this.orBlock(
       exit === undefined ? Effect.die("it is missing") : Exits.decode(task, exit),
       `the stored result of the ${task.kind} "${task.name}" does not fit the schema of this program`
     )
+    if (exit?._tag !== "Failure" || (task.kind !== "step" && task.kind !== "child")) return decoded
+    return Effect.map(decoded, (own) => (Exit.isFailure(own) && this.errors.expect(own.cause), own))
+  }
+
+  /** The next undo may rely on this one, so it waits until an operator has resumed the run. */
+  onFailedUndo(what: string, reason: string): void {
+    const { journal, turn } = this.state
+    const key = `failed undo ${++this.failedUndos}`
+    if (turn.kind !== "new" || journal.head?.excused?.includes(key) === true) return
+    const error = new Error(
+      `${what} has failed: ${reason}. Undo that work by hand. Then resume the run, for its other undos`
+    )
+    this.instance.abandoned = true
+    this.host.input({
+      _tag: "Drain",
+      outcome: { _tag: "Suspended", pause: { status: "paused", error, unreached: [key] } }
+    })
   }
 
   block(reason: string): void {
@@ -417,20 +443,16 @@ export class Body {
   }
 
   /**
-   * A defect in the code of a compensation waits for a fix, and that of its call is retried. Both need a replay. A body of plain Effect
-   * fails instead, as on Effect's engine, because its compensations may have effects outside of steps.
+   * A defect in the code of a compensation waits for a fix. A body of plain Effect fails instead, as on Effect's engine, because its
+   * compensations may have effects outside of steps.
    */
   private onFailedFinalizer(cause: Cause.Cause<never>): void {
     const { entry } = this.state.last ?? {}
-    if (!Cause.hasDies(cause) || this.style === "plain") return
+    if (this.style === "plain" || Cause.hasInterruptsOnly(cause)) return
     const reason = Exits.reasonOf(cause)
-    const call = this.failedUndoCalls?.find(reason)
-    if (call !== undefined && call !== "own") {
-      this.instance.abandoned = true
-      this.host.input({ _tag: "CompensationDied", call, reason })
-    } else if (call === "own" || entry?.isUndo !== true || entry.exit?._tag !== "Failure") {
-      this.block(`a compensation has died: ${reason}`)
-    }
+    const isOfResult = entry?.isUndo === true && entry.exit?._tag === "Failure"
+    if (Cause.hasDies(cause) && !isOfResult) this.block(`a compensation has died: ${reason}`)
+    else this.onFailedUndo("a compensation", reason)
   }
 
   /** A plain timer is a step, so a replay has the same timeouts, in the same order. */
@@ -492,7 +514,7 @@ export class Body {
       error: Cause.squash(exit.cause),
       defect,
       stack: defect && Exits.stackIn(exit.cause),
-      next: nextAfter(exit.cause, workflow.annotations),
+      next: this.errors.nextAfter(exit.cause, workflow.annotations, this.style),
       style: this.style
     } as const
     // A schema may be asynchronous.
@@ -504,19 +526,6 @@ export class Body {
         })
       )
   }
-}
-
-/** An annotation of a workflow: a defect pauses its run. */
-export const PausesAtDefect: Context.Reference<boolean> = Context.Reference<boolean>("@dkv/actors/PausesAtDefect", {
-  defaultValue: () => false
-})
-
-const nextAfter = (cause: Cause.Cause<unknown>, annotations: Context.Context<never>): Failure["next"] => {
-  if (Context.get(annotations, Workflow.SuspendOnFailure)) return "suspend"
-  if (!Cause.hasDies(cause)) return "undo"
-  const error = Cause.squash(cause)
-  if (error instanceof Mistake || !Context.get(annotations, Workflow.CaptureDefects)) return "block"
-  return isUnstorable(error) || Context.get(annotations, PausesAtDefect) ? "pause" : "undo"
 }
 
 export const unfitPayload = "its payload does not fit the schema of this program"

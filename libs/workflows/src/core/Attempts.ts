@@ -107,20 +107,6 @@ export const onAttempted = (state: State, step: Step, attempted: Attempted): voi
   }
 }
 
-/**
- * A compensation has died of the defect of a call. That result becomes a failed attempt, because each replay would die of it again:
- *
- *     The handler of `putBack` throws once. Without a further attempt, the stock would stay wrong.
- */
-export const onCompensationDied = (state: State, step: Step, reason: string): void => {
-  const { exit } = step.entry
-  const stack = exit?._tag === "Failure" ? Exits.stackOf(exit.cause) : undefined
-  step.entry = Format.reopened(step.entry)
-  step.isUnsaved = false
-  onError(state, step, { _tag: "Error", reason, stack, isMistake: false })
-  state.drain(step.pause === undefined ? { _tag: "Again" } : { _tag: "Suspended", pause: step.pause })
-}
-
 /** An attempt ends in order without a result, so the next pass must not count it as lost. */
 export const forgetRunning = (state: State, step: Step): void => {
   const { attempts } = step.entry
@@ -153,9 +139,8 @@ const begin = (state: State, step: Step): void => {
  *
  *     "charge" times out after the bank has booked it, and then the run is interrupted.
  *
- * So a step with an undo that has begun gets a few more attempts, and is undone if one succeeds. Any other step gets one
- * only after a crash, because the body may still register a compensation for its result. With `atEnd: "fail"`, the last
- * attempt of the policy stays the last.
+ * So a call, or a step with an undo, keeps its policy once it has begun, and is undone if an attempt succeeds. If none does, the run
+ * pauses (`Ending.ts`). Any other step gets an attempt only after a crash, because the body may still add a compensation for its result.
  */
 const isGivenUp = (state: State, step: Step): boolean => {
   const { attempts } = step.entry
@@ -166,16 +151,17 @@ const isGivenUp = (state: State, step: Step): boolean => {
   // A compensation may follow a read, but a body that polls must come to an end.
   if (kind === "read") return state.lateReads++ >= Limits.lateReadsMax
   if (policy === undefined) return kind !== "activity" || !step.isInDoubt
-  const lateMax = kind === "call" && step.isAwaited
-    ? Limits.lateCallsMax
-    : outlastsBody === true
-    ? Limits.lateAttemptsMax
-    : Number(step.isInDoubt)
-  if (attempts === undefined) return true
-  const { count, late = 0, lost = 0, series } = attempts
-  const isUsedUp = policy.atEnd === "fail" && series !== undefined && count - series[1] >= policy.attemptsMax
-  return isUsedUp || late >= lateMax || lost >= Limits.lostAttemptsMax
+  if (attempts === undefined || attempts.hasNoEffect === true) return true
+  const { error, late = 0, lost = 0, series } = attempts
+  if (error !== undefined && series === undefined && outlastsBody === true) return true
+  return (outlastsBody !== true && late >= Number(step.isInDoubt)) || lost >= Limits.lostAttemptsMax
 }
+
+/** Whether the run has given this step up, although it may have an effect to undo. With `atEnd: "fail"`, it counts as failed. */
+export const isUnknown = ({ entry: { attempts, exit }, request, abortedBy }: Step): boolean =>
+  request.outlastsBody === true && request.policy!.atEnd === "pause" && exit === undefined && abortedBy === undefined &&
+  attempts?.error !== undefined &&
+  attempts.hasNoEffect !== true
 
 const giveUp = (state: State, step: Step): void => {
   state.steps.move(step, "parked")
@@ -208,28 +194,29 @@ const onError = (state: State, step: Step, failed: Extract<Attempted, { _tag: "E
     key: before.key,
     firstName: before.firstName,
     late,
-    lost: before.lost
+    lost: before.lost,
+    hasNoEffect: failed.hasNoEffect || undefined
   }
   // A lost attempt still has its place in a limit.
   const ticket = isLost ? step.entry.ticket : undefined
-  // A lost attempt may be noticed days later, when no other has had a chance.
-  const isTimeUp = !isLost && now - series[0] >= policy.forMillis
+  const backoff = backoffMillis(state, policy, count - series[1])
+  const millis = isLost ? 0 : RetryAfter.pauseMillis(failed.retryAfter, backoff, now)
+  // A lost attempt may be noticed days later, when no other has had a chance. A fallback must not wait for a long `retryAfter`.
+  const endsAt = now + (policy.atEnd === "fail" && millis > backoff ? millis : 0)
+  const isTimeUp = !isLost && endsAt - series[0] >= policy.forMillis
   const isLast = isMistake || count - series[1] >= policy.attemptsMax || isTimeUp ||
     (before.lost ?? 0) >= Limits.lostAttemptsMax
   // A result drops the ticket from the journal, so the step releases its place first.
-  if (isLast && !isLate && ticket !== undefined) {
+  if (isLast && ticket !== undefined) {
     state.steps.move(step, "working")
     return state.act({ _tag: "Release", step, attempted: { ...failed, isMistake: true } })
   }
-  if (isLast && !isLate) {
+  if (isLast) {
     state.save(step, { attempts: { ...attempts, series: undefined, lost: undefined }, dueAt: undefined, ticket })
-    return exhaust(state, step, `${titleOf(step)} has failed in attempt ${count}: ${error}`, cause)
+    if (!isLate) return exhaust(state, step, `${titleOf(step)} has failed in attempt ${count}: ${error}`, cause)
+    if (!isUnknown(step)) warnOfLoss(state, step)
+    return state.steps.move(step, "parked")
   }
-  const millis = isLost
-    ? 0
-    : isLate
-    ? Math.min(Limits.attemptPauseMillis * 2 ** late, Limits.stepPauseMillisMax)
-    : RetryAfter.pauseMillis(failed.retryAfter, backoffMillis(state, policy, count - series[1]), now)
   state.save(step, { attempts, turns: undefined, dueAt: Math.ceil(now + millis), ticket })
   if (isGivenUp(state, step)) warnOfLoss(state, step)
   else state.act({ _tag: "Warn", step, text: `has failed, and is tried again: ${error}`, stack, isLoss: false })
@@ -259,7 +246,8 @@ const pause = (state: State, step: Step, message: string): void => {
 }
 
 const warnOfLoss = (state: State, step: Step): void => {
-  const { error, stack } = step.entry.attempts!
+  const { error, hasNoEffect, stack } = step.entry.attempts!
+  if (hasNoEffect) return
   const text = `has no result, so it is not undone. Check whether it has taken effect: ${error}`
   state.act({ _tag: "Warn", step, text, stack, isLoss: true })
 }

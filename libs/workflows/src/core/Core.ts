@@ -72,8 +72,6 @@ const dispatch = (state: State, input: Input): void => {
       return Turns.onRest(state, input)
     case "Breach":
       return Pauses.atBreach(state, input.reason)
-    case "CompensationDied":
-      return phase._tag === "Undoing" ? Attempts.onCompensationDied(state, input.call, input.reason) : undefined
     case "Admitted":
       return Attempts.onAdmitted(state, input.step, input.turn)
     case "Attempted":

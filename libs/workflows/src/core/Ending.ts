@@ -8,6 +8,7 @@ import type { BodyEnd, Ending, Failure, Phase } from "./Phase.ts"
 import type { State } from "./State.ts"
 import { mustEnd, type Step } from "./Step.ts"
 import * as StepStarts from "./StepStarts.ts"
+import * as Pauses from "./Pauses.ts"
 
 type In<Tag extends Phase["_tag"]> = Extract<Phase, { readonly _tag: Tag }>
 
@@ -82,10 +83,20 @@ export const settle = (state: State, { end }: In<"Stopping">): boolean => {
 /** Without an `end`, the body is cut off where it waits. */
 export const finalize = (state: State, end: BodyEnd | undefined): void => {
   const ending = endingOf(state, end)
-  if (Cleanup.giveUp(state) || (isUndone(ending) && LateResults.deliverNext(state))) return
+  if (Cleanup.giveUp(state) || pausesAtUnknown(state) || (isUndone(ending) && LateResults.deliverNext(state))) return
   const marking = state.phase = { _tag: "Marking", ending }
   if (!isUndone(ending) || state.journal.isUndoing) onMarked(state, marking)
   else state.act({ _tag: "MarkUndoing", failure: ending._tag === "Failure" ? ending.exit : undefined })
+}
+
+/** A step that the run has given up may have taken effect, and its undo needs a result. */
+const pausesAtUnknown = (state: State): boolean => {
+  if (state.journal.isUndoing || state.late !== undefined) return false
+  const unknown = state.steps.in.parked.values().filter(Attempts.isUnknown).toArray()
+  const error = unknown[0]?.entry.attempts!.error
+  const text =
+    `has no result after its last attempt, so it cannot be undone: ${error}. If it has taken effect, undo it by hand`
+  return Pauses.atUnreached(state, unknown, text)
 }
 
 export const isUndone = ({ _tag }: Ending): boolean => _tag !== "Success" && _tag !== "Continue"

@@ -41,8 +41,6 @@ export type Input =
   }
   /** It has moved outside of its turns. */
   | { readonly _tag: "Breach"; readonly reason: string }
-  /** A compensation has not caught the defect that its `call` has returned. */
-  | { readonly _tag: "CompensationDied"; readonly call: Step; readonly reason: string }
   // The answers to actions.
   | { readonly _tag: "Admitted"; readonly step: Step; readonly turn: Turn }
   | { readonly _tag: "Attempted"; readonly step: Step; readonly attempted: Attempted }
@@ -85,6 +83,8 @@ export type Attempted =
     readonly stack?: string | undefined
     readonly retryAfter?: RetryAfter | undefined
     readonly isMistake: boolean
+    /** The handler of a call has died, so it has committed nothing. */
+    readonly hasNoEffect?: boolean
   }
   /** It starts again at a message or at this time. */
   | { readonly _tag: "Wait"; readonly until?: number | undefined }

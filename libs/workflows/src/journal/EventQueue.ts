@@ -14,7 +14,7 @@ import * as IdempotencyReceipts from "./IdempotencyReceipts.ts"
 
 /** Nothing was stored. */
 export class Refused extends Data.TaggedError("Refused")<{
-  readonly reason: "Ended" | "Full" | "TooLarge"
+  readonly reason: "Ended" | "Duplicate" | "Full" | "TooLarge"
   readonly message: string
 }> {}
 
@@ -29,14 +29,7 @@ export const send = Effect.fnUntraced(function*({ commits, nextId, store }: Acce
     const found = yield* look(store, address, event)
     const receipt = yield* orPersistenceError(IdempotencyReceipts.read(store, address, event.name, sent))
     if (receipt.exists) return
-    if (found.hasEnded) {
-      return yield* refusal(
-        "Ended",
-        address,
-        event,
-        "that run has finished. Give the event to start, or start a run with another key"
-      )
-    }
+    if (found.hasEnded) return yield* ended(address, event)
     yield* checkCapacity(address, event, found.count)
     const fill = (changes: Changes.Changes): void => {
       add(store.layout, changes, found.address, event)
@@ -66,7 +59,15 @@ export const checkCapacity = (address: Address, event: Format.Queued, count: num
   return count < limit.countMax ? Effect.void : Effect.fail(refusal("Full", address, event, tooMany(limit)))
 }
 
-const refusal = (reason: Refused["reason"], address: Address, { name }: Format.Queued, why: string): Refused =>
+export const ended = (address: Address, event: Pick<Sent, "name">): Refused =>
+  refusal("Ended", address, event, "that run has finished. Give the event to start, or start a run with another key")
+
+export const refusal = (
+  reason: Refused["reason"],
+  address: Address,
+  { name }: Pick<Sent, "name">,
+  why: string
+): Refused =>
   new Refused({ reason, message: `the event "${name}" for a run of ${Format.nameOf(address)} was not stored: ${why}` })
 
 /** Stores the event, and a message for the owner. A runner of layout 2 takes that for a plain wake-up. */
@@ -92,13 +93,14 @@ export const keyOf = (layout: Layout, address: Address, event: Format.Queued): s
   layout.keyed(address, Format.queuedTag, nameOf(event))
 
 /** A key begins with the class of its size. So a count limits the bytes too. */
-const classOf = ({ bytes }: Format.Queued): number => Limits.unreadEvents.findIndex(({ bytesMax }) => bytes <= bytesMax)
+const classOf = ({ bytes }: Pick<Format.Queued, "bytes">): number =>
+  Limits.unreadEvents.findIndex(({ bytesMax }) => bytes <= bytesMax)
 
 const nameOf = (event: Format.Queued): string => `${classOf(event)}-${event.id}`
 
 /** The run as a sender finds it. `count` has the unread events of the same size, and `requests` the starts that wait. */
 export const look = Effect.fnUntraced(
-  function*({ client, layout }: Store, address: Address, event: Format.Queued) {
+  function*({ client, layout }: Store, address: Address, event: Pick<Format.Queued, "bytes">) {
     const transaction = yield* Changes.current
     if (transaction?.handler !== undefined) transaction.handler.hasSent = true
     const patient = <A>(read: Effect.Effect<A, ClientError>) => transaction === undefined ? read : untilAnswered(read)

@@ -115,6 +115,8 @@ export interface Attempts {
   readonly series?: readonly [since: number, count: number] | undefined
   /** Those that were made after the run had stopped waiting for the step. */
   readonly late?: number
+  /** None of them has had an effect. */
+  readonly hasNoEffect?: true | undefined
   /** A further one has begun. */
   readonly isRunning?: true | undefined
   /** Those of the present series that have ended with their process, or with its lease. */
@@ -145,7 +147,7 @@ export interface Head {
   readonly failing?: Failing | undefined
   /** The keys of the first steps that it waits for. */
   readonly waits?: ReadonlyArray<string> | undefined
-  /** The run has paused, because it cannot reach the compensations of these steps. A resume adds them to `excused`. */
+  /** The run has paused, because it cannot undo these steps. A resume adds them to `excused`. */
   readonly unreached?: ReadonlyArray<string> | undefined
   readonly excused?: ReadonlyArray<string> | undefined
   /** The last position when a breach has paused the run. Its fix may add steps to the turns up to that. */
@@ -205,6 +207,8 @@ export interface Row extends Records.Request {
   readonly queued?: Queued
   /** In the start: the `idempotencyKey` of the workflow. A caller of layout 1 leaves it out. */
   readonly ownKey?: string
+  /** In the start: that of its first payload. See `FirstPayload.ts`. */
+  readonly digest?: string | undefined
   /** In the start: the user for whom it was started. */
   readonly caller?: string | undefined
   /** In the start of a child: its idempotency keys come from this, and not from the id of the start. */

@@ -24,6 +24,8 @@ export type IfExists = (typeof choices)[number]
 
 export interface Options extends IdempotencyReceipts.Keyed {
   readonly ifExists: IfExists
+  /** The program has chosen `ifExists`, so the run of the key may have another payload. */
+  readonly mayDiffer?: boolean
   readonly event: Pick<Format.Event, "name" | "exit"> | undefined
 }
 

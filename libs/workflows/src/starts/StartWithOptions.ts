@@ -22,7 +22,8 @@ import * as NextRun from "./NextRun.ts"
 
 export interface StartOptions<Event = never, Value = never> {
   /**
-   * What happens if the key has a run. `keep` leaves it, which is the default. `rerun` begins anew if it has finished. `replace` also
+   * What happens if the key has a run. `keep` leaves it. So does the default, but it refuses another payload.
+   * `rerun` begins anew if it has finished. `replace` also
    * does so if it has not, after an interrupt has undone it.
    */
   readonly ifExists?: "keep" | "rerun" | "replace" | undefined
@@ -61,9 +62,25 @@ export const start = <Name extends string, Payload extends Workflow.AnyStructSch
     const started = workflow.execute(whole, { discard: true }) as Effect.Effect<string>
     // The starts and the events of one handler keep the order of their calls.
     const ordered = Effect.updateContext<string, never, never, never>(started, RunIds.inOrder)
-    yield* Effect.provideService(ordered, Current, { ifExists, event: carried, idempotencyKey })
+    yield* Effect.provideService(ordered, Current, {
+      ifExists,
+      mayDiffer: options.ifExists !== undefined,
+      event: carried,
+      idempotencyKey
+    })
     return String(workflow.idempotencyKey(whole))
   }).pipe(Effect.catchDefect((defect) => defect instanceof ActorError ? Effect.fail(defect) : Effect.die(defect)))
+
+/** Waits for the result of the run with the key of this payload, even if that has begun with another one. It starts the run if there is none. */
+export const join = <Name extends string, Payload extends Workflow.AnyStructSchema, Result extends Schema.Top,
+  Error extends Schema.Top>(
+  workflow: Workflow.Workflow<Name, Payload, Result, Error>,
+  payload: Payload["~type.make.in"]
+): Effect.Effect<
+  Result["Type"],
+  Error["Type"],
+  WorkflowEngine.WorkflowEngine | Payload["EncodingServices"] | (Result | Error)["DecodingServices"]
+> => Effect.provideService(workflow.execute(payload), Current, { ifExists: "keep", mayDiffer: true, event: undefined })
 
 const mistakeOf = (options: StartOptions<DurableDeferred.Any, unknown>): string | undefined => {
   const { event, idempotencyKey, ifExists = "keep", value } = options
@@ -128,13 +145,14 @@ export const unlessRepeated = Effect.fnUntraced(function*<E>(
   { commits, store }: Parts,
   { envelope: { address, requestId } }: Format.Row,
   idempotencyKey: string | undefined,
-  begin: Effect.Effect<unknown, E>
+  begin: Effect.Effect<unknown, E>,
+  repeat: Effect.Effect<void, E>
 ) {
   const step = repeaterOf(yield* Effect.fiber)
   const receipt = yield* orPersistenceError(
     IdempotencyReceipts.read(store, address, Format.startPrefix, { idempotencyKey, step })
   )
-  if (receipt.exists) return
+  if (receipt.exists) return yield* repeat
   yield* begin
   const transaction = yield* Changes.current
   if (transaction !== undefined) receipt.put(transaction, requestId)

@@ -1,5 +1,5 @@
 /** Makes steps of what a body does with actors and queues. Elsewhere, also within a step, these effects run as they are. */
-import { Effect, Exit, type Fiber, Schema } from "effect"
+import { Effect, Exit, type Fiber, Schema, Cause } from "effect"
 import { ActorError } from "@dkv/shards/base/errors/ActorError"
 import { persistently } from "@dkv/shards/base/Retries"
 import * as Changes from "@dkv/shards/storage/Changes"
@@ -68,7 +68,7 @@ export interface Outgoing {
   readonly digest: string | undefined
 }
 
-/** A call without a timeout of its own is repeated until the actor answers. */
+/** A call is tried again like a step if its handler dies. Without a timeout of its own, it is also repeated until the actor answers. */
 export const call = <R>(
   body: Body,
   outgoing: Outgoing,
@@ -78,14 +78,20 @@ export const call = <R>(
 ): Effect.Effect<unknown, unknown, R> => {
   if (!errorSchemas.has(errorSchema)) errorSchemas.set(errorSchema, Schema.Union([ActorError, errorSchema]))
   const schemas = { successSchema, errorSchema: errorSchemas.get(errorSchema)! }
-  const work = Task.attempting(({ key }) =>
+  const work = Task.withInstance(({ key }) =>
     Effect.flatMap(
       Effect.exit(withKey(key) as Effect.Effect<unknown, unknown>),
-      (exit) =>
-        !hasTimeout && Exit.isFailure(exit) &&
-          exit.cause.reasons.some((reason) => reason._tag === "Fail" && reason.error instanceof ActorError)
-          ? Effect.failCause(exit.cause)
-          : Exits.encode(schemas, exit)
+      (exit): Effect.Effect<Task.Ended, unknown> => {
+        const cause = Exit.isFailure(exit) ? exit.cause : Cause.empty
+        // A handler that dies commits nothing. But the schema may also refuse the answer of one that has succeeded.
+        if (Cause.hasDies(cause)) {
+          return Effect.succeed({ ...Task.failure(cause), hasNoEffect: !Schema.isSchemaError(Cause.squash(cause)) })
+        }
+        const isUnanswered = !hasTimeout && Cause.squash(cause) instanceof ActorError
+        return isUnanswered
+          ? Effect.failCause(cause)
+          : Effect.map(Exits.encode(schemas, exit), (json) => Task.result(json))
+      }
     )
   )
   return Effect.flatten(body.perform({

@@ -3,7 +3,7 @@
  * the result into its own journal.
  */
 import type { ClientError } from "@dkv/client"
-import { Clock, Context, Effect, Exit, Option, Stream } from "effect"
+import { Clock, Context, Effect, Exit, Option, Stream, Cause } from "effect"
 import * as Limits from "@dkv/shards/base/Limits"
 import { clockOf, type Store } from "@dkv/shards/storage/Store"
 import type { Entity } from "@dkv/shards/storage/Layout"
@@ -17,6 +17,7 @@ import type { Journal } from "../journal/Journal.ts"
 import * as Removal from "../journal/Removal.ts"
 import * as RunRequests from "../journal/RunRequests.ts"
 import * as Records from "@dkv/shards/storage/Records"
+import type { ClusterError } from "effect/cluster"
 
 export interface Child {
   readonly schemas: Exits.Schemas
@@ -24,11 +25,17 @@ export interface Child {
   readonly isAwaited: boolean
   /** An interrupt of the parent reaches it. */
   readonly isLinked: boolean
+  /** The program has chosen the run of this key, whatever it has begun with. */
+  readonly mayDiffer: boolean
+  /** Whether a run with its key has begun with another payload. */
+  readonly differs: (found: RunRequests.Found) => boolean
 }
 
 export interface Parts extends RunRequests.Access {
   /** How long the finished runs of this workflow are kept. */
   readonly keptMillisOf: (name: string) => Effect.Effect<number, ClientError>
+  /** Puts this start in the place of a finished run. */
+  readonly rerun: (start: Format.Row) => Effect.Effect<void, ClusterError.PersistenceError>
 }
 
 /** Whether the code that has asked for a child has lost a race. An async function cannot drop its loser. */
@@ -40,12 +47,37 @@ export const HasLost: Context.Reference<() => boolean> = Context.Reference("@dkv
 export const isWanted = ({ waiters }: Body, key: string): boolean =>
   waiters.get(key)?.values().some(({ fiber }) => fiber?.self.getRef(HasLost)() !== true) === true
 
+/** What a body has asked of its children, by the keys of their steps. */
+const asked = new WeakMap<Body, Map<string, { readonly digest: string | undefined; hasResult: boolean }>>()
+
+/**
+ * A key has one child. So a loop must not take the result of the first for that of the next:
+ *
+ *     Each month executes Charge with the same payload. Only the first month would be paid.
+ */
+const noteAsk = (body: Body, name: string, { mayDiffer, start }: Child): { hasResult: boolean } => {
+  const own = asked.get(body) ?? asked.set(body, new Map()).get(body)!
+  const first = own.get(name) ?? own.set(name, { digest: start.digest, hasResult: false }).get(name)!
+  const isOther = first.digest !== start.digest
+  if ((isOther || first.hasResult) && !mayDiffer && body.style !== "plain") {
+    body.pauseAtDoubt(
+      `asks again for ${Format.titleOf(start)}, ${
+        isOther ? "with another payload" : "whose result it has"
+      }. A key has one run: ` +
+        `give each child its own key. To use that run again, pass { ifExists: "keep" }`
+    )
+  }
+  return first
+}
+
 export const perform = (access: Parts, body: Body, child: Child): Effect.Effect<unknown, unknown> => {
   const reference = Format.referenceOf(child.start.envelope.address)
   const { errorSchema, successSchema } = child.isAwaited ? child.schemas : nothing
+  const name = Format.childNameOf(reference, child.isAwaited)
+  const first = noteAsk(body, name, child)
   const result = body.perform({
     kind: "child",
-    name: Format.childNameOf(reference, child.isAwaited),
+    name,
     successSchema,
     errorSchema,
     isBrief: true,
@@ -59,17 +91,20 @@ export const perform = (access: Parts, body: Body, child: Child): Effect.Effect<
       )
     )
   })
-  return Effect.flatMap(
+  const noted = Effect.tap(
     result,
-    (exit) =>
-      Exit.isFailure(exit) && Exit.hasInterrupts(exit) && !Exit.hasDies(exit) && !Exit.hasFails(exit)
-        ? Effect.die(
-          body.style === "async"
-            ? new Error(`${Format.titleOf(child.start)} was interrupted, so it has no result`)
-            : `${reference.workflowName}.execute: execution "${reference.executionId}" was interrupted`
-        )
-        : exit
+    () => HasLost.useSync((hasLost) => first.hasResult ||= child.isAwaited && !hasLost())
   )
+  return Effect.flatMap(noted, (exit) => {
+    if (Exit.isSuccess(exit) || !Cause.hasInterruptsOnly(exit.cause)) return exit
+    const cause = Cause.die(
+      body.style === "async"
+        ? new Error(`${Format.titleOf(child.start)} was interrupted, so it has no result`)
+        : `${reference.workflowName}.execute: execution "${reference.executionId}" was interrupted`
+    )
+    body.errors.expect(cause)
+    return Effect.failCause(cause)
+  })
 }
 
 /** Interrupts the linked children that the body has started itself, and those that it still `awaits`. */
@@ -142,8 +177,8 @@ const work = Effect.fnUntraced(
     const { state, step } = job
     const { address } = child.start.envelope
     const parent = Format.referenceOf(state.journal.start!.envelope.address)
-    const isFirstLook = step.entry.child === undefined
-    for (let isNew = isFirstLook;; isNew = false) {
+    const hasWaited = step.entry.child?.isLinked === true
+    for (let isNew = step.entry.child === undefined;; isNew = false) {
       // The journal of a run of layout 1 lacks its children, so a run that stops has to look.
       const found = isNew && !state.stops(step) ? undefined : yield* repeated(RunRequests.find(access.store, address))
       if (
@@ -154,7 +189,17 @@ const work = Effect.fnUntraced(
       if (isNew && state.journal.head?.generation !== undefined && found === undefined) {
         yield* repeated(removeIfDue(access, address))
       }
-      if (isNew || (step.entry.child?.isLeft === true && !state.stops(step))) {
+      const isForeign = found !== undefined && !found.isReplaced && !isOwn(found, parent, job)
+      const isOutdated = isForeign && !child.mayDiffer && found.result?._tag === "Complete" && !state.stops(step) &&
+        (yield* repeated(isOfEarlierRun(access, parent, found)))
+      // A parent that has waited for a run follows the one that replaces it.
+      const isFollowed = hasWaited && found?.start.replacedAt !== undefined
+      if (isForeign && !isOutdated && !isFollowed && child.differs(found)) {
+        // That run is not its child, so an interrupt must not reach it.
+        yield* job.save({ child: { ...Format.referenceOf(address), isLinked: false } })
+        return { _tag: "Parked", pause: { status: "paused", error: new Error(otherPayload(child.start)) } }
+      }
+      if (step.entry.child?.isLinked !== child.isLinked || (step.entry.child.isLeft === true && !state.stops(step))) {
         yield* job.save({ child: { ...Format.referenceOf(address), isLinked: child.isLinked } })
       }
       // After a restore, the child has another start, and its steps must have the same idempotency keys.
@@ -168,10 +213,9 @@ const work = Effect.fnUntraced(
       if (found?.result?._tag === "Complete" && step.parent?.isReopened === true && state.isUnwanted(step)) {
         return { _tag: "Parked" }
       }
-      if (
-        isFirstLook && found?.result?._tag === "Complete" && (yield* repeated(isOfEarlierRun(access, parent, found)))
-      ) {
-        yield* Effect.logWarning(earlierChild(state.journal.start!, found.start))
+      if (isOutdated) {
+        yield* repeated(access.rerun(start))
+        continue
       }
       if (!child.isAwaited) return Task.result(Exits.success())
       if (found?.result?._tag === "Complete" && !found.isReplaced) return Task.result(found.result.exit)
@@ -208,6 +252,7 @@ const removeIfDue = Effect.fnUntraced(function*({ commits, keptMillisOf, store }
   yield* Removal.remove(store, commits, found.start, found.replied)
 })
 
+/** That run may have undone the work of its child. So the next run with its key gets a new one. */
 const isOfEarlierRun = (
   { store }: RunRequests.Access,
   parent: Format.Reference,
@@ -222,11 +267,14 @@ const isOfEarlierRun = (
 
 const begunAt = ({ created, start }: RunRequests.Found): number => start.replacedAt ?? created
 
-const earlierChild = (parent: Format.Row, child: Format.Row): string =>
-  `${Format.titleOf(parent)} does not start ${
+const otherPayload = (child: Format.Row): string =>
+  `its child, ${
     Format.titleOf(child)
-  }, which an earlier run with its key has finished. ` +
-  "If that run has undone the child's work, repair this one: give each run children of its own, as with run.uuid()"
+  }, has begun with another payload: give each child its own key. To use that run, pass { ifExists: "keep" }`
+
+/** Whether this step has started the child. A start of layout 1 shows only its parent. */
+const isOwn = (child: RunRequests.Found, parent: Format.Reference, { key }: Task.Job): boolean =>
+  child.start.origin === undefined ? hasStarted(parent, child) : child.start.origin === key
 
 const keyOf = ({ executionId, workflowName }: Format.Reference): string =>
   `${workflowName.length}:${workflowName}:${executionId}`

@@ -17,6 +17,7 @@ import * as RunRequests from "../journal/RunRequests.ts"
 import { Later, match, once } from "./ActorSteps.ts"
 import * as OriginalPayload from "./OriginalPayload.ts"
 import * as WaitSteps from "./WaitSteps.ts"
+import * as SingleEvents from "../journal/SingleEvents.ts"
 
 export interface Parts extends RunRequests.Access {
   readonly reserve: Reserve
@@ -47,10 +48,15 @@ export const send = Effect.fnUntraced(
           )
         )
       )
-    const sent = repeats
-      ? queue(parts, address, { name, exit, idempotencyKey })
-      : Effect.asVoid(signal(true))
-    yield* match(() => parts.withWarnings(Effect.asVoid(sent)), (body, fiber) => {
+    // Effect's `DurableDeferred.done` cannot fail. Nor may a handler or a step, which would be tried again in vain.
+    const mayRefuse = "idempotencyKey" in definition && (yield* Changes.current) === undefined &&
+      repeaterOf(yield* Effect.fiber) === undefined
+    const single = Effect.flatMap(
+      SingleEvents.send(parts, address, { name, exit, idempotencyKey }),
+      (refused) => refused === undefined ? Effect.void : Effect.die(errorOf(refused))
+    )
+    const sent = repeats ? queue(parts, address, { name, exit, idempotencyKey }) : Effect.asVoid(signal(true))
+    yield* match(() => mayRefuse && !repeats ? single : parts.withWarnings(Effect.asVoid(sent)), (body, fiber) => {
       if (repeats || body.instance.executionId !== executionId || body.instance.workflow._tag !== workflowName) {
         const step = emitNameOf(body, `${workflowName}/${executionId}/${name}`)
         return once(
@@ -68,6 +74,9 @@ export const send = Effect.fnUntraced(
     })
   }
 )
+
+const errorOf = (cause: EventQueue.Refused): ActorError =>
+  new ActorError({ message: cause.message, reason: cause.reason, cause })
 
 const queue = (parts: Parts, address: Address, sent: EventQueue.Sent): Effect.Effect<Later | void> =>
   store(parts, address, `the event "${sent.name}"`, sent, (step) => EventQueue.send(parts, address, { ...sent, step }))
@@ -94,7 +103,7 @@ export const store = Effect.fnUntraced(function*(
       // A handler or a step would be tried again in vain.
       return cause.reason === "Ended" && (transaction ?? job) !== undefined
         ? Effect.logWarning(`${cause.message}. Its execution id is ${address.entityId}`)
-        : refuse(cause.message, cause)
+        : Effect.die(errorOf(cause))
     },
     PersistenceError: (cause) =>
       refuse(`${title} ${isFull(cause.cause) ? "was not" : "may or may not be"} stored: ${cause.message}`, cause)

@@ -37,7 +37,7 @@ export interface Code extends Exits.Schemas {
   /** The function of the program. Its text tells it from another step with the same name. */
   readonly source: unknown
 
-  /** An error of the undo that fits its schema is logged, and not tried again. */
+  /** An error of the undo that fits its schema is final, and pauses the run. */
   readonly undo: { readonly errorSchema: Schema.Top; readonly workOf: (result: unknown) => Work } | undefined
   /** Whether the body has got the result of the step. */
   readonly hasReturned: () => boolean
@@ -114,13 +114,11 @@ const addUndo = (body: Body, task: Task, undo: NonNullable<Code["undo"]>, hasRet
         errorSchema: undo.errorSchema,
         work: undo.workOf(result)
       }))
-    const log = (error: unknown) =>
-      Effect.logError(
-        `the undo of "${name}" of ${Format.titleOf(journal.start!)} has failed: ${Exits.reasonOf(Cause.fail(error))}`
-      )
+    const onFailure = (error: unknown) =>
+      Effect.sync(() => body.onFailedUndo(`the undo of "${name}"`, Exits.reasonOf(Cause.fail(error))))
     return Effect.flatten(body.decode(task, stored)).pipe(
       Effect.flatMap(perform),
-      Effect.catch(log),
+      Effect.catch(onFailure),
       Effect.asVoid,
       Effect.provideContext(context)
     )

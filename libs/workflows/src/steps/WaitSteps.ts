@@ -35,6 +35,24 @@ export interface Event extends Exits.Schemas {
 /** `Workflows.event` adds this field to a `DurableDeferred`. */
 export const repeats = (event: object): boolean => "repeats" in event && event.repeats === true
 
+/** Whether the program has left open what a second wait means. Effect defines that for its own `DurableDeferred`. */
+const isUndecided = (event: object): boolean => "repeats" in event && event.repeats === undefined
+
+/** One approval must not release two payments. */
+const checkSecondWait = (body: Body, awaited: Event): void => {
+  const { driver, state: { journal, received } } = body
+  if (!isUndecided(awaited) || !journal.events.has(awaited.name)) return
+  const hasGot = driver?.hasUsed(awaited.name) ??
+    received.values().map((key) => journal.entries.get(key)!).some((one) =>
+      Format.hasEvent(one) && (one.event ?? one.name) === awaited.name
+    )
+  if (!hasGot) return
+  body.pauseAtDoubt(
+    `waits again for the event "${awaited.name}", which it has got. If each wait needs its own, define it with { repeats: true }. ` +
+      "If the first one counts for all, write { repeats: false }"
+  )
+}
+
 export interface Waiting {
   /** The name of the step, if that is not the name of the event. */
   readonly name?: string
@@ -87,6 +105,7 @@ export const next = (
   awaited: Event,
   { drop, match, timeout = Infinity }: Options = {}
 ): ReturnType<typeof event> => {
+  checkSecondWait(body, awaited)
   let name = body.numbered("event", awaited.name)
   const given = millisOf("timeout", timeout, -Infinity)
   if (Result.isFailure(given)) unlessRecorded(body.state.journal.entries, { kind: "event", name }, given.failure)

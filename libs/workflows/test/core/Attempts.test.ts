@@ -79,41 +79,6 @@ transcript(
 )
 
 transcript(
-  "a call of which a compensation dies is tried again, and pauses the run after its last attempt",
-  `
-  > body fails
-    [Marking]
-    commit start
-    markundoing
-  > marked
-    [Undoing]
-    finalize: Failure
-  > call refund 2 times
-    commit undo, refund (open)
-    attempt 1 of refund
-  > refund fails
-    deliver refund
-  > compensation dies
-    [Draining]
-    commit refund (due at 100)
-    warn of refund
-    end: Again
-  > at 100, replay
-  > body fails
-    [Undoing]
-    finalize: Failure
-  > call refund 2 times
-    attempt 2 of refund
-  > refund fails
-    deliver refund
-  > compensation dies
-    [Draining]
-    commit refund
-    end: Paused
-  `
-)
-
-transcript(
   "a last attempt that ends with its process releases its place before its result",
   `
   > step pay limited

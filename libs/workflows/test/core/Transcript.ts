@@ -105,8 +105,7 @@ class Player {
       case "since":
         this.input({ _tag: "Mark", marker: second })
         return void this.lines.push(`${second} is ${state.answers.get(second)}`)
-      case "compensation":
-        return this.input({ _tag: "CompensationDied", call: state.last!, reason: "down" })
+
       case "drop": {
         const compensation = words[0] === undefined
           ? undefined

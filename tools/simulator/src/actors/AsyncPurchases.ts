@@ -42,7 +42,11 @@ export const scenario = (world: World, setting: Setting): AsyncScenario => {
           // It may have ended already.
           if (error.reason !== "Refused") throw error
         })
-      } else if (prng.chance(0.5)) await app.emit(Purchase, id, Shop.Approval)
+      } else if (prng.chance(0.5)) {
+        await app.emit(Purchase, id, Shop.Approval).catch((error) => {
+          if (error.reason !== "Ended") throw error
+        })
+      }
     },
     async always(app) {
       const stock = await app.state(Shop.Stock, "one")

@@ -25,7 +25,7 @@ const payload = {
 
 const shared = { error: Declined, idempotencyKey: ({ id }: { readonly id: string }) => id }
 
-export const Purchase = Workflow.make("Purchase", { ...shared, payload })
+export const Purchase = Workflows.configure(Workflow.make("Purchase", { ...shared, payload }), { onError: "fail" })
 const WithCoupon = Workflow.make("Purchase", { ...shared, payload: { ...payload, coupon: Schema.String } })
 const Delivery = Workflow.make("Delivery", { ...shared, payload: { id: Schema.String }, success: Schema.String })
 

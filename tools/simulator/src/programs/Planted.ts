@@ -99,9 +99,9 @@ export const planted: ReadonlyArray<Bug> = [
   {
     name: "fail at a bug although the workflow pauses",
     breaks: "slip",
-    file: `${workflows}/body/Body.ts`,
-    find: " || Context.get(annotations, PausesAtDefect)",
-    replace: ""
+    file: `${workflows}/body/Errors.ts`,
+    find: "style === \"plain\" ? \"fail\" : \"pause\"",
+    replace: "\"fail\""
   },
   {
     name: "let the loser of a race pause its run",

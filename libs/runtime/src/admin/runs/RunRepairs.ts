@@ -276,7 +276,15 @@ const stepOf = ({ inOrder }: Journal, which: Execution, given: string): Effect.E
 /** Removes a finished run with its steps. After that, the same payload starts a new one. */
 const purge = Effect.fnUntraced(function*(store: Store, which: Execution): Effect.fn.Return<void, Failure> {
   const { replied, replyId, result, start } = yield* find(store, which)
-  if (result?._tag !== "Complete") return yield* refused(which, "has not finished: interrupt it first")
+  if (result?._tag !== "Complete") {
+    const isStopping = (yield* load(store, which)).isInterrupted
+    return yield* refused(
+      which,
+      isStopping
+        ? `is still stopping: wait for its end, or start it with { ifExists: "replace" }`
+        : "has not finished: interrupt it first"
+    )
+  }
   if (yield* Removal.hasParentInNeed(store, start)) {
     return yield* refused(which, "has a parent that may still need it: wait until that has finished")
   }

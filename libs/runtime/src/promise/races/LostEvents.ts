@@ -79,6 +79,10 @@ export class LostEvents {
     }
   }
 
+  hasUsed(event: string): boolean {
+    return this.waits.get(event)?.values().some(({ isUnread }) => !isUnread) === true
+  }
+
   /** A wait for a single event begins. */
   beforeWait(event: string): void {
     const flag = this.flagOf(event)

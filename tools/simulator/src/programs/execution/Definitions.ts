@@ -67,15 +67,16 @@ export const asyncFlows = (
   const withDefault = { "~standard": { version: 1, vendor: "dkv", validate } } as const
   const key = (payload: Payload): string => payload.key
   return {
-    AsyncFlow: workflow<Payload, Values, Payload>("AsyncFlow", { ...settings(recorder), key, run }),
+    AsyncFlow: workflow<Payload, Values, Payload>("AsyncFlow", { ...settings(recorder), onError: "fail", key, run }),
     PausingFlow: workflow<Payload, Values, Payload>("PausingFlow", {
       ...settings(recorder),
-      onError: "pause",
+
       key,
       run
     }),
     FlowWithDefault: workflow<Payload, Values, Payload>("FlowWithDefault", {
       ...settings(recorder),
+      onError: "fail",
       payload: withDefault,
       key,
       run

@@ -17,11 +17,13 @@ interface Body {
 type Code<A> = Effect.Effect<A, string, Actors.Services | WorkflowEngine.WorkflowInstance | Scope.Scope>
 
 export const layer = (host: Host, Tally: Tally): Layer.Layer<never, never, Actors.Services> =>
-  Workflows.configure(EffectFlow, settings(host.recorder)).toLayer(Effect.fnUntraced(function*(payload) {
-    const probe = new Probe(host, payload)
-    const values = yield* noted(probe, undefined, block({ probe, Tally: Tally.effect }, probe.body, top))
-    return probe.next === undefined ? values : yield* Workflows.continueWith(EffectFlow, probe.next)
-  }))
+  Workflows.configure(EffectFlow, { ...settings(host.recorder), onError: "fail" }).toLayer(
+    Effect.fnUntraced(function*(payload) {
+      const probe = new Probe(host, payload)
+      const values = yield* noted(probe, undefined, block({ probe, Tally: Tally.effect }, probe.body, top))
+      return probe.next === undefined ? values : yield* Workflows.continueWith(EffectFlow, probe.next)
+    })
+  )
 
 /** An interrupt is not noted: it may only mean that the run leaves the memory. */
 const noted = (probe: Probe, visit: Visit | undefined, code: Code<Values>): Code<Values> =>

@@ -22,7 +22,7 @@ export class SeriesCaller {
     this.app = app
     this.operator = operator
     this.recorder = recorder
-    this.code = SeriesCode.make({ recorder, isAlive: () => true })
+    this.code = SeriesCode.make({ recorder, isAlive: () => true, isOlder: false })
   }
 
   schedule(): void {

@@ -43,7 +43,7 @@ export interface Program {
   readonly style: "async" | "effect"
   /** The payload of its first run has a field with a generated default. Only in the async style. */
   readonly hasDefault?: boolean | undefined
-  /** Its first run has `onError: "pause"`. Only in the async style. */
+  /** Its first run has the default of `onError`, and the others have "fail". Only in the async style. */
   readonly pausesAtBug?: boolean | undefined
   /** Its first run is started by an `execute`, which waits for the result. */
   readonly isAwaited?: boolean | undefined

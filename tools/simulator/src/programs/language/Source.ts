@@ -97,7 +97,7 @@ const script = (
     ...block(Releases.of(body, release), isAsync),
     ...continues > 0 ? [`if (round < ${continues}) ${next}{ round: round + 1 })`] : []
   ]
-  const option = pausesAtBug && run === 0 ? `onError: "pause", ` : ""
+  const option = pausesAtBug && run === 0 ? "" : `onError: "fail", `
   return isAsync
     ? wrap(`const ${name} = workflow("${name}", { ${option}async run(run, ${payload}) {`, lines, "} })")
     : wrap(`${name}.toLayer(Effect.fn(function*(${payload}) {`, lines, "}))")

@@ -84,7 +84,8 @@ function* pauses(run: Facts): Breaches {
       yield breach("pause", `${run.key} is paused by the loser of a race: ${String(details.error)}`)
     }
     const isStopped = run.accepted("interrupt", "kill").some(({ ended }) => ended.order < at.order)
-    if (isStopped && run.restarts === 0 && !run.works.some(({ visit }) => visit.isUndo)) {
+    const isOfUndo = /by hand/.test(String(details.error))
+    if (isStopped && !isOfUndo && run.restarts === 0 && !run.works.some(({ visit }) => visit.isUndo)) {
       yield breach("interrupt", `${run.key} is paused days after its interrupt: ${String(details.error)}`)
     }
   }
@@ -95,7 +96,8 @@ function* slip(run: Facts): Breaches {
   const error = runs[run.index]?.status === "failed" ? JSON.stringify(runs[run.index]!.error) : ""
   // The program turns the defect of a child into a `Failure`.
   const isOwn = error.includes("a defect") && !error.includes("unexpected")
-  if (run.pausesAtBug && isOwn && run.stopMillis > at.millis) {
+  // The older release fails by default.
+  if (run.pausesAtBug && !run.passes.some(({ isOlder }) => isOlder) && isOwn && run.stopMillis > at.millis) {
     yield breach("slip", `${run.key} has failed with ${error}`)
   }
 }

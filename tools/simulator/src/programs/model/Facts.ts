@@ -134,8 +134,13 @@ export class Facts {
     return this.history.pauses.length > 0 && this.ops.some(isMistake)
   }
 
+  get hasFailedUndo(): boolean {
+    return this.undos.some(({ ended }) => ended?.how === "declined") ||
+      this.visits.some(({ ended, isUndo }) => isUndo && ended?.isOk === false)
+  }
+
   get mayPause(): boolean {
-    return this.pausesAtBug || this.mistakes.length > 0 ||
+    return this.pausesAtBug || this.mistakes.length > 0 || this.hasFailedUndo ||
       this.works.some(({ step }) => step.trouble === "breaks and pauses" || step.trouble === "ends its process")
   }
 

@@ -17,6 +17,8 @@ export const reasonsOf = (op: Op, isAsync: boolean): Array<RegExp> => {
       return [/draws random bytes/]
     case "compensated":
       return [...op.hasGap ? [foreign] : [], ...op.isForked ? [unreached] : []]
+    case "execute":
+      return [/asks again for the workflow/]
     case "detach":
       return isAsync ? [unawaited] : []
     case "all":

@@ -36,6 +36,7 @@ const notInFixture: ReadonlyArray<string> = [
 
 /** Later versions have added these. `docs/internals/actor-formats.md` describes each. */
 const addedLater: ReadonlyArray<string> = [
+  "Format.Attempts.hasNoEffect",
   "Format.Entry.draws",
   "Format.Entry.isDropped",
   "Format.Entry.next",
@@ -45,6 +46,7 @@ const addedLater: ReadonlyArray<string> = [
   "Format.Head.breachedAt",
   "Format.Head.excused",
   "Format.Head.unreached",
+  "Format.Row.digest",
   "Format.Row.entries",
   "dkv/Stray/",
   "dkv/seed"

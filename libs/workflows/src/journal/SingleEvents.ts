@@ -1,0 +1,40 @@
+/** Sends an event that does not repeat. One that no run can take is refused, so that its sender does not report a success. */
+import { Effect, Option } from "effect"
+import * as EventQueue from "./EventQueue.ts"
+import * as IdempotencyReceipts from "./IdempotencyReceipts.ts"
+import * as RunRequests from "./RunRequests.ts"
+import { persistently } from "@dkv/shards/base/Retries"
+import { orPersistenceError } from "@dkv/shards/storage/Commits"
+import type { Address } from "@dkv/shards/storage/Layout"
+
+/** It waits for the cluster. Returns the refusal, if there is one. */
+export const send = (
+  access: RunRequests.Access,
+  address: Address,
+  sent: EventQueue.Sent
+): Effect.Effect<EventQueue.Refused | undefined> =>
+  Effect.suspend(() => {
+    const { store, store: { client, layout } } = access
+    // After an outage, an attempt may find the event of an earlier one.
+    const ids = new Set<string | undefined>()
+    const nextId = (): string => {
+      const id = access.nextId()
+      ids.add(id)
+      return id
+    }
+    return persistently("send an event to a workflow")(orPersistenceError(Effect.gen(function*() {
+      const { hasEnded } = yield* EventQueue.look(store, address, { bytes: 0 })
+      const isStored = hasEnded
+        ? (yield* IdempotencyReceipts.read(store, address, sent.name, sent)).exists
+        : yield* RunRequests.signal({ ...access, nextId }, address, sent, address)
+      if (isStored) return undefined
+      const stored = Option.getOrUndefined(yield* client.get(layout.keyed(address, "deferred", sent.name)))
+      if (ids.has(RunRequests.idIn(stored))) return undefined
+      return hasEnded || stored === undefined
+        ? EventQueue.ended(address, sent)
+        : EventQueue.refusal("Duplicate", address, sent, duplicate)
+    })))
+  })
+
+const duplicate = "that run has one with this name already. If each one counts, define it with { repeats: true }. " +
+  "If this is a repeat of the first, give both the same idempotencyKey"
