@@ -11,13 +11,13 @@ export const mail = {
 }
 
 export const Invite = workflow("Invite", {
-  payload: z.object({ team: z.string(), user: z.string() }),
-  // Each key has one run, so a double click sends one invitation.
-  key: ({ team, user }) => `${team}-${user}`,
-  events: [Accepted],
+  payload: z.object({ id: z.string().default(() => crypto.randomUUID()), team: z.string(), user: z.string() }),
+  // Each key has one run. A user may be invited again later, so each invitation has its own id.
+  key: ({ id }) => id,
   async run(run, { team, user }) {
-    await run.call(Team, team).takeSeat()
-    run.undo(() => run.call(Team, team).freeSeat())
+    // A double click starts two runs. Only the first one gets the seat.
+    if (!await run.call(Team, team).takeSeat(user)) return `${user} already has a seat in ${team}`
+    run.undo(() => run.call(Team, team).freeSeat(user))
 
     // Work outside of dkv belongs in a step. dkv retries it if it throws, and stores its result.
     await run.step("invite", () => mail.send(user, `please join ${team}`))
