@@ -1,13 +1,21 @@
 /** Each test has its own application in memory, and the mock model. */
-import { APICallError, getToolName, isToolUIPart, readUIMessageStream, type UIMessageChunk } from "ai"
+import {
+  APICallError,
+  createGateway,
+  getToolName,
+  isToolUIPart,
+  readUIMessageStream,
+  simulateReadableStream,
+  type UIMessageChunk
+} from "ai"
 import { serveTest } from "dkv/actors/testing"
 import assert from "node:assert/strict"
 import { once } from "node:events"
 import { test, type TestContext } from "node:test"
 import { format } from "node:util"
-import { Chunks, Decision, type Message } from "./agent.ts"
+import { type Agent, Chunks, Decision, type Message } from "./agent.ts"
 import { agent, authorizeAs, Chat, expose, History, Turn } from "./chat.ts"
-import { mockModel, pace } from "./mock.ts"
+import { mockModel, pace, type Part, usage } from "./mock.ts"
 import { tools } from "./tools.ts"
 
 // Tests use the mock, also after you have chosen a real model.
@@ -71,6 +79,24 @@ function catchLog(t: TestContext) {
 const errorWith = (statusCode: number, responseHeaders = {}) =>
   new APICallError({ message: `status ${statusCode}`, statusCode, responseHeaders, url: "mock", requestBodyValues: {} })
 
+/** Changes the agent for one test. */
+function change(t: TestContext, fields: Partial<Agent>) {
+  const before = { ...agent }
+  Object.assign(agent, fields)
+  t.after(() => Object.assign(agent, before))
+}
+
+const replyOf = (...chunks: Array<Part>) => async () => ({
+  stream: simulateReadableStream({ chunks, initialDelayInMs: null, chunkDelayInMs: null })
+})
+
+/** The ids stand for those of a provider, which it may refuse in a later request. */
+const half: Array<Part> = [
+  { type: "reasoning-start", id: "r", providerMetadata: { mock: { itemId: "unfinished" } } },
+  { type: "text-start", id: "t", providerMetadata: { mock: { itemId: "unfinished" } } },
+  { type: "text-delta", id: "t", delta: "Half" }
+]
+
 test("the model gets the results and the failures of its tools", async (t) => {
   const { answer, model, say } = await setUp(t)
   assert.deepEqual(await answer(await say("Where are 17 and 100?")), [
@@ -127,6 +153,63 @@ test("a stop keeps half of the answer", async (t) => {
   assert.deepEqual(await answer(key), ["1 2", "Stopped."])
 })
 
+test("after a stop, later requests name nothing that the model has not finished", async (t) => {
+  const { answer, model, say, status } = await setUp(t)
+  model.mockImplementationOnce(async ({ abortSignal }) => {
+    const stream = new ReadableStream<Part>({
+      start: (out) => half.forEach((part) => out.enqueue(part)),
+      async pull(out) {
+        await Promise.all([once(abortSignal!, "abort"), status("ann", "emit/Turn/ann%2F1/Stop", null)])
+        out.error(abortSignal!.reason)
+      }
+    })
+    return { stream }
+  })
+  assert.deepEqual(await answer(await say("Think")), ["Half", "Stopped."])
+  await answer(await say("Count to 3"))
+  assert.doesNotMatch(JSON.stringify(model.calls[1].arguments[0].prompt), /unfinished|reasoning/)
+})
+
+for (
+  const [unified, raw, note] of [
+    ["length", "max_tokens", /limit of length/],
+    ["content-filter", "refusal", /refused/],
+    ["stop", "pause_turn", /not finished/]
+  ] as const
+) {
+  test(`an answer that ends with ${raw} gets a note`, async (t) => {
+    const { answer, model, say } = await setUp(t)
+    model.mockImplementationOnce(replyOf(...half, { type: "finish", finishReason: { unified, raw }, usage }))
+    const lines = await answer(await say("Hello"))
+    assert.equal(lines[0], "Half")
+    assert.match(lines[1], note)
+  })
+}
+
+test("a reply that ends without a reason is asked for again", async (t) => {
+  const { answer, model, say } = await setUp(t)
+  catchLog(t)
+  model.mockImplementationOnce(replyOf(...half))
+  assert.deepEqual(await answer(await say("Count to 3")), ["1 2 3"])
+})
+
+test("a tool may be a generator, and may have the SDK's needsApproval", async (t) => {
+  const { answer, app, approvals, model, say } = await setUp(t)
+  const lookup = {
+    ...tools.lookup,
+    needsApproval: ({ order }: { order: number }) => order === 18,
+    async *execute() {
+      yield* ["Searching.", "Found."]
+    }
+  }
+  change(t, { tools: { lookup } })
+  const key = await say("Where are 17 and 18?")
+  const [id, ...others] = await approvals(key)
+  assert.deepEqual([others, model.callCount()], [[], 1])
+  await app.emit(Turn, key, Decision, { id, approved: false })
+  assert.deepEqual(await answer(key), ["One moment.", "lookup: Found.", "lookup: output-denied", "Anything else?"])
+})
+
 test("a new message stops the open answer, and denies its approvals", async (t) => {
   const { answer, approvals, model, say } = await setUp(t)
   const first = await say("Refund 17 and 18")
@@ -154,6 +237,27 @@ test("the next attempt waits as long as a 429 asks", async (t) => {
   assert.equal(model.callCount(), 1)
   assert.deepEqual(await answer(key), ["1 2 3"])
 })
+
+for (
+  const [status, headers, attemptsIn45Seconds, lines] of [
+    [429, { "retry-after": "30" }, 2, []],
+    [429, { "retry-after-ms": "30000", "retry-after": "1" }, 2, []],
+    [429, { "retry-after": "36000" }, 1, [failed]],
+    [401, {}, 1, [failed]]
+  ] as const
+) {
+  test(`the gateway's ${status} with ${JSON.stringify(headers)} is not repeated early`, async (t) => {
+    const { app, history, say } = await setUp(t)
+    catchLog(t)
+    const error = { type: status === 401 ? "authentication_error" : "rate_limit_exceeded", message: "no" }
+    const fetch = t.mock.fn(async () => Response.json({ error }, { status, headers }))
+    change(t, { model: createGateway({ apiKey: "none", fetch })("mock/model") })
+    await say("Hello")
+    await app.skip("45 seconds")
+    assert.equal(fetch.mock.callCount(), attemptsIn45Seconds)
+    assert.deepEqual((await history()).slice(1).flatMap(linesOf), lines)
+  })
+}
 
 test("the chat goes on after the last attempt has failed", async (t) => {
   const { answer, model, say } = await setUp(t)

@@ -5,9 +5,9 @@ import { setTimeout } from "node:timers/promises"
 
 type Request = Parameters<MockLanguageModelV4["doStream"]>[0]
 type Response = Awaited<ReturnType<MockLanguageModelV4["doStream"]>>
-type Part = Response["stream"] extends ReadableStream<infer P> ? P : never
+export type Part = Response["stream"] extends ReadableStream<infer P> ? P : never
 
-const usage = {
+export const usage = {
   inputTokens: { total: 0, noCache: 0, cacheRead: 0, cacheWrite: 0 },
   outputTokens: { total: 0, text: 0, reasoning: 0 }
 }
