@@ -68,7 +68,7 @@ const programOf = (recounted: Set<string>, shipped: Array<number>) =>
       yield* Workflows.step("ship", Effect.delay(Effect.sync(() => shipped.push(number)), 200))
       return "shipped"
     })),
-    Actors.expose([Stock, { workflow: Order, events: [Approved] }])
+    Actors.expose([{ actor: Stock, calls: ["Add", "Recount"], state: true }, { workflow: Order, events: [Approved] }])
   )
 
 /** Starts two runners. */

@@ -27,7 +27,6 @@ export const Transcript = stream<Entry>("Transcript", { keep: 10_000 })
 export const Chat = workflow("Chat", {
   payload: z.object({ id: Id, history: History.default([]) }),
   key: ({ id }) => id,
-  events: [Message, Stop, Decision],
   streams: [Transcript],
   async run(run, { history, id }): Promise<void> {
     const message = await run.wait(Message) // Further messages stay unread until their turn.
@@ -44,7 +43,7 @@ export const Chat = workflow("Chat", {
   }
 })
 
-export const program = { workflows: [Chat], expose: [Chat] }
+export const program = { workflows: [Chat], expose: [{ workflow: Chat, events: [Message, Stop, Decision] }] }
 
 /** Asks the model, and runs the tools that it calls, until it calls none. Adds all their output to `lines`. */
 async function answer(run: WorkflowRun, lines: Array<Line>, stopped: Promise<"stopped">): Promise<Outcome> {

@@ -14,9 +14,9 @@ const files = new Map([
 
 async function handle(request: Request): Promise<Response> {
   const { pathname } = new URL(request.url)
-  // A real application checks here who calls, and whether the chat belongs to that user.
+  // A real application gives a function as `authorize`. That checks who calls, and whether the chat belongs to that user.
   if (pathname.startsWith("/api/")) {
-    return app.fetch(request, { basePath: "/api", allowHosts: ["localhost", "127.0.0.1"] })
+    return app.fetch(request, { basePath: "/api", authorize: "public" })
   }
 
   const file = files.get(pathname)

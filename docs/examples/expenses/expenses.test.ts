@@ -78,7 +78,9 @@ test("an open page gets a new claim, and its cancellation", async (t) => {
 test("a browser cannot raise the budget", async (t) => {
   const { app } = await setUp(t)
   const post = (path: string, body: unknown) =>
-    app.fetch(new Request(`http://localhost/${path}`, { method: "POST", body: JSON.stringify(body) }))
+    app.fetch(new Request(`http://localhost/${path}`, { method: "POST", body: JSON.stringify(body) }), {
+      authorize: "public"
+    })
   assert.equal((await post("start/Expense", { ...ticket, cents: -1 })).status, 400)
   assert.equal((await post("call/Budget/design/release", 1)).status, 404)
 })

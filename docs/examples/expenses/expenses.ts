@@ -35,7 +35,6 @@ export const Expense = workflow("Expense", {
   payload: Claim,
   key: ({ id }) => id, // a claim that arrives twice is one run
   labels: ({ team }) => ({ team, stage: "checking" }), // the page finds and follows runs by their labels
-  events: [Decision],
   async run(run, claim) {
     const budget = run.call(Budget, claim.team)
     const show = (stage: Stage, note: string) => {
@@ -72,5 +71,5 @@ export const Expense = workflow("Expense", {
 export const program = {
   actors: [Budget],
   workflows: [Expense],
-  expose: [Expense]
+  expose: [{ workflow: Expense, events: [Decision] }]
 }

@@ -15,9 +15,9 @@ const files = new Map([
 
 async function handle(request: Request): Promise<Response> {
   const { pathname, searchParams } = new URL(request.url)
-  // A real application checks here who calls, and whether that user may approve.
+  // A real application gives a function as `authorize`. That checks who calls, and whether that user may approve.
   if (pathname.startsWith("/api/")) {
-    return app.fetch(request, { basePath: "/api", allowHosts: ["localhost", "127.0.0.1"] })
+    return app.fetch(request, { basePath: "/api", authorize: "public" })
   }
   if (pathname === "/board") return followBoard(app, searchParams.get("team"))
 

@@ -26,7 +26,7 @@ const Order = Workflow.make("Order", { payload: { id: Schema.String }, idempoten
 const live = Layer.mergeAll(
   Order.toLayer(() => DurableDeferred.await(Approved)),
   Counter.toLayer((self) => ({ Add: ({ by }) => Effect.map(self.set(self.state + by), () => self.state) })),
-  Actors.expose([Counter, { workflow: Order, events: [Approved] }])
+  Actors.expose([{ actor: Counter, calls: ["Add"], state: true }, { workflow: Order, events: [Approved] }])
 )
 
 const inMemory = Layer.provideMerge(live, Actors.layerMemory)
@@ -43,10 +43,13 @@ it.live("the handler serves its base path in node:http, and refuses other sites"
   Effect.gen(function*() {
     const [handler, friend] = [yield* Actors.handler, "https://friend.example"]
     const { address, ask, ok, open, status } = yield* listen(
-      Actors.nodeListener(handler, { basePath: "/api/", allowOrigins: [friend] })
+      Actors.nodeListener(handler, { authorize: "public", basePath: "/api/", allowOrigins: [friend] })
     )
     const parsing = yield* listen(async (incoming, outgoing) =>
-      Actors.nodeListener(handler)(Object.assign(incoming, { body: await json(incoming) }), outgoing)
+      Actors.nodeListener(handler, { authorize: "public" })(
+        Object.assign(incoming, { body: await json(incoming) }),
+        outgoing
+      )
     )
     yield* Effect.promise(async () => {
       const add = "/call/Counter/a/Add"
@@ -84,8 +87,9 @@ it("events end with their request, and with the application", async () => {
   const [controller, url] = [new AbortController(), "http://localhost/changes/Counter/a"]
   const { handler, lasting } = await Effect.runPromise(
     Effect.provide(
-      Effect.flatMap(Actors.handler, (handler) =>
+      Effect.flatMap(Actors.handler, (serve) =>
         Effect.promise(async () => {
+          const handler = (request: Request) => serve(request, { authorize: "public" })
           const response = await handler(new Request(url, { signal: controller.signal }))
           controller.abort()
           await response.text()

@@ -186,7 +186,7 @@ const chats = Layer.mergeAll(
     for (let turn = 0; turn < 2; turn++) yield* DurableStream.append(Tokens, yield* DurableDeferred.await(Message))
   })),
   Log.toLayer(() => ({ Add: (line) => DurableStream.append(Audit, line) })),
-  Actors.expose([Log, { workflow: Chat, events: [Message], streams: [Tokens] }])
+  Actors.expose([{ actor: Log, calls: ["Add"], state: true }, { workflow: Chat, events: [Message], streams: [Tokens] }])
 )
 
 type Web = Effect.Success<ReturnType<typeof start>>

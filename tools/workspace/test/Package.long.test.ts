@@ -41,7 +41,7 @@ const counter = `
   registerHooks({ load: (url, context, next) => (loaded.push(url), next(url, context)) })
   const { actor, serve } = await import("dkv/actors/promise")
   const Counter = actor("Counter", { initial: 0, calls: { add: async (self) => ++self.state } })
-  const app = await serve({ actors: [Counter], expose: [Counter], dataDirectory: "data", port })
+  const app = await serve({ actors: [Counter], expose: [{ actor: Counter, calls: ["add"] }], dataDirectory: "data", port })
   const answers = [await app.call(Counter, "a").add()]
   const headers = { authorization: "Bearer " + readFileSync(process.env.DKV_TOKEN_FILE, "utf8").trim() }
   answers.push(await (await fetch("http://localhost:" + port + "/v1/actors/call/Counter/a/add", { method: "POST", headers })).json())

@@ -23,7 +23,10 @@ const layer = Layer.mergeAll(
     Add: (by) => by === 0 ? Effect.fail("zero") : Effect.map(self.set(self.state + by), () => self.state)
   })),
   Order.toLayer(() => DurableDeferred.await(Approved)),
-  Actors.expose([Counter, { workflow: Order, events: [Approved], ifExists: ["rerun"] }])
+  Actors.expose([
+    { actor: Counter, calls: ["Add"], state: true },
+    { workflow: Order, events: [Approved], ifExists: ["rerun"] }
+  ])
 )
 
 it.live("exposed actors and workflows are called, and each outcome has its exit code", () =>

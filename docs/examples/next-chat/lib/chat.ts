@@ -40,7 +40,6 @@ export const Chat = actor("Chat", {
 export const Turn = workflow("Turn", {
   key: ({ number, user }: { user: string; number: number; messages: Array<Message> }) => `${user}/${number}`,
   labels: ({ user }) => ({ user }),
-  events: [Decision, Stop],
   streams: [Chunks],
   async run(run, { messages, user }): Promise<void> {
     const answer = await runAgent(run, agent, user, messages)
@@ -48,7 +47,7 @@ export const Turn = workflow("Turn", {
   }
 })
 
-export const expose = [{ actor: Chat, calls: ["say" as const], state: false }, Turn]
+export const expose = [{ actor: Chat, calls: ["say"] }, { workflow: Turn, events: [Decision, Stop] }]
 
 /** Users reach only their own chat and runs. They start no run, because its payload could have a made-up history. */
 export const authorizeAs = (user: string | null): Authorize => ({ action, id }) => {

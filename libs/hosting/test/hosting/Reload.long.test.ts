@@ -26,7 +26,8 @@ const load = (version: string, work: (signal: AbortSignal) => Promise<void> = as
       return [first, await run.step("second", () => version)]
     }
   })
-  return { Counter, Flow, options: { actors: [Counter], workflows: [Flow], expose: [Counter], dataDirectory, port } }
+  const expose = [{ actor: Counter, calls: ["add"], state: true }]
+  return { Counter, Flow, options: { actors: [Counter], workflows: [Flow], expose, dataDirectory, port } }
 }
 
 const { Counter, Flow, options } = load("first")
@@ -77,7 +78,9 @@ it("calls and open streams go on during reloads", async () => {
     for (; !reloads.areOver; count++) expect(await (await post()).json()).toEqual(expect.any(Number))
   }
   await Promise.all([
-    repeat(() => app.fetch(new Request("http://localhost/call/Counter/busy/add", { method: "POST" }))),
+    repeat(() =>
+      app.fetch(new Request("http://localhost/call/Counter/busy/add", { method: "POST" }), { authorize: "public" })
+    ),
     repeat(async () => Response.json(await app.call(Counter, "busy").add())),
     Promise.all(Array.from({ length: 20 }, (_, at) => serve(load(`v${at}`).options))).then(() => reloads.areOver = true)
   ])
@@ -89,7 +92,7 @@ it("calls and open streams go on during reloads", async () => {
 it("a wrong program and a stale copy leave the code as it is", async () => {
   await serve(load("good").options)
   const bad = load("bad").options
-  await expect(serve({ ...bad, expose: [Counter, Counter] })).rejects.toThrow("expose is wrong")
+  await expect(serve({ ...bad, expose: [...bad.expose, ...bad.expose] })).rejects.toThrow("expose is wrong")
   await expect(serve({ ...bad, layer: Layer.effectDiscard(Effect.die(new Error("no"))) })).rejects.toThrow("no")
   await expect(serve({ ...bad, layer: Singleton.make("one", Effect.void) })).rejects.toThrow("restart the process")
   await expect(serve({ ...bad, prefix: "other/" })).rejects.toThrow("cannot change prefix")
@@ -101,9 +104,9 @@ it("types come, go and come back", async () => {
   const whole = load("back").options
   const Other = actor("Other", { initial: 0, calls: { add: (self) => ++self.state } })
   await serve(whole)
-  await serve({ actors: [Other], expose: [Other], dataDirectory, port })
+  await serve({ actors: [Other], expose: [{ actor: Other, calls: ["add"] }], dataDirectory, port })
   expect(await app.call(Other, "a").add()).toBe(1)
-  expect((await app.fetch(new Request("http://localhost/state/Counter/a"))).status).toBe(404)
+  expect((await app.fetch(new Request("http://localhost/state/Counter/a"), { authorize: "public" })).status).toBe(404)
   const waiting = version()
   await serve(whole)
   expect(await waiting).toBe("back")

@@ -1,20 +1,23 @@
 /** A program decides who may call. */
 import { AsyncLocalStorage } from "node:async_hooks"
-import { expect, it, vi } from "vitest"
+import { expect, it } from "vitest"
 import * as z from "zod"
 import type { Actors } from "../../src/index.ts"
 import { workflow } from "../../src/promise.ts"
 import { open } from "../promise/Programs.ts"
-import { Cart, Order, program } from "./Shop.ts"
+import { Cart, Item, Order, program } from "./Shop.ts"
 
-const start = async (options: Actors.HandlerOptions) => {
+const start = async (options: Partial<Actors.HandlerOptions>) => {
   const app = await open(program)
   const ask = async (user: string, path: string, body?: unknown, headers = {}) => {
     const init = {
       headers: { user, ...headers },
       ...body !== undefined && { method: "POST", body: JSON.stringify(body) }
     }
-    const response = await app.fetch(new Request(`http://localhost:8080${path}`, init), options)
+    const response = await app.fetch(new Request(`http://localhost:8080${path}`, init), {
+      authorize: "public",
+      ...options
+    })
     return response.ok ? await response.json() : response.status
   }
   return { app, ask }
@@ -68,7 +71,7 @@ it("authorize runs in the context of its request, and a mistake lets nothing pas
     500
   ])
   await expect((await start({ authorise: () => false } as never)).ask("ann", "/schemas")).rejects.toThrow(
-    "write authorize"
+    "authorise is no option"
   )
 })
 
@@ -80,6 +83,18 @@ it("allowHosts refuses another Host, whatever its port", async () => {
     { total: 0 },
     403
   ])
+})
+
+it.each([
+  [200, "localhost:3000"],
+  [200, "shop.localhost"],
+  [200, "127.0.0.1:8080"],
+  [200, "[::1]:8080"],
+  [403, "shop.example"],
+  [403, "127.0.0.1.other.example"]
+])("without allowHosts, only a Host that needs no DNS is served: %i for %s", async (status, host) => {
+  const { ask } = await start({ authorize: () => "ann" })
+  expect(await ask("ann", "/call/Cart/one/add", 200, { host })).toBe(status)
 })
 
 it("authorize gets a payload as the handler would, and a guest cannot spell the idempotency key of a user", async () => {
@@ -112,32 +127,44 @@ it("an answer that varies by cookie varies by origin too", async () => {
   expect(headers.get("vary")).toBe("cookie, origin")
 })
 
-it("a guard in place of the options is used, and one that may be none gets a warning", async () => {
+it("a request is not served unless the options say who may call", async () => {
   const app = await open(program)
-  using warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {})
-  const statusWith = async (options: unknown) =>
-    (await app.fetch(new Request("http://localhost/schemas"), options as never)).status
-  const deny = () => false
-  const next = () => {}
-  for (const guard of [deny, () => {}, function nextAuth() {}, Promise.resolve({ authorize: deny })]) {
-    expect(await statusWith(guard)).toBe(403)
-  }
-  for (const other of [
-    { auth: { user: "ann" } },
-    next,
-    next.bind(null),
-    { auth: deny },
-    { guard: deny },
-    { options: { authorize: deny } },
-    { authorize: undefined }
-  ]) {
-    expect(await statusWith(other)).toBe(200)
-  }
-  expect(warn.mock.calls.map(([text]) => text)).toEqual(
-    ["the name next", "the option auth", "the option guard", "the option options", "authorize is undefined"].map((
-      what
-    ) => expect.stringContaining(what))
-  )
+  const add = (options: unknown) =>
+    app.fetch(new Request("http://localhost/call/Cart/one/add", { method: "POST", body: "1" }), options as never)
+  const allow = () => true
+  const mistakes = [undefined, null, {}, allow, true, { auth: allow }, { authorize: undefined }, { authorize: true }]
+  for (const options of mistakes) await expect(add(options)).rejects.toThrow(`{ authorize: "public" }`)
+  expect(await (await add({ authorize: "public", allowHost: undefined })).json()).toBe(1)
+})
+
+it.each<[string, () => unknown]>([
+  ["refuses", () => false],
+  ["answers by itself", () => new Response(null, { status: 401 })],
+  ["throws", () => Promise.reject(new Error("down"))],
+  ["hangs", () => new Promise(() => {})]
+])("open streams and waits end when authorize later %s", async (_, later) => {
+  const app = await open(program)
+  await app.start(Order, { id: "one", items: 2 })
+  let decide: () => unknown = () => "ann"
+  const ended: Array<string> = []
+  const texts = ["changes/Cart/one", "changes/Order/one", "stream/Order/one/Notes", "result/Order/one?timeout=1h"]
+    .map(async (path) => {
+      const response = await app.fetch(new Request(`http://localhost/${path}`), { authorize: () => decide() as never })
+      return await response.text().finally(() => ended.push(path))
+    })
+  await app.skip("5 minutes")
+  await app.emit(Order, "one", Item, "public")
+  await app.skip("5 minutes")
+  expect(ended).toEqual([])
+
+  decide = later
+  await app.skip("61 seconds")
+  await app.call(Cart, "one").add(777)
+  await app.emit(Order, "one", Item, "secret")
+  const [state, progress, notes, result] = await Promise.all(texts)
+  for (const text of [state, progress, notes]) expect(text).toMatch(/event: ended\n.*no longer allows/)
+  expect(notes).toContain("public")
+  expect([state, progress, notes, result].join()).not.toMatch(/"total":777|secret|completed/)
 })
 
 it("authorize can read the exact body, also when it is asked twice", async () => {
@@ -215,7 +242,7 @@ it.each([
   [403, { cookie: "a=b" }],
   [403, { authorization: "Basic YTpi" }]
 ])("only the own site and a named one may write with a login of the browser: %i for %o", async (status, headers) => {
-  const { ask } = await start({ allowOrigins: ["*", "https://friend.example"] })
+  const { ask } = await start({ allowOrigins: ["*", "https://friend.example"], allowHosts: ["*"] })
   expect(await ask("", "/call/Cart/one/add", 200, { origin: "https://other.example", ...headers })).toBe(status)
 })
 

@@ -7,7 +7,7 @@ import * as Shop from "./Shop.ts"
 const connect = async (alter: (response: Response) => Response = (response) => response, retryMillis?: number) => {
   const app = await open(Shop.program)
   const fetch = async (url: string, init: RequestInit) =>
-    alter(await app.fetch(new Request(url, init), { basePath: "/api" }))
+    alter(await app.fetch(new Request(url, init), { authorize: "public", basePath: "/api" }))
   return { app, api: client<typeof Shop>("http://localhost/api/", { fetch, retryMillis }) }
 }
 
@@ -92,7 +92,9 @@ it.each([408, 504, 522, 530])("a result arrives behind a proxy that ends each wa
   const waits: Array<string> = []
   const fetch = async (url: string, init: RequestInit) => {
     if (waits.push(new URL(url).search) === 4) await app.emit(Shop.Order, key, Shop.Item, "tea").then(() => app.skip(0))
-    return url.endsWith("=0") ? await app.fetch(new Request(url, init)) : new Response("timeout", { status })
+    return url.endsWith("=0")
+      ? await app.fetch(new Request(url, init), { authorize: "public" })
+      : new Response("timeout", { status })
   }
   using any = vi.spyOn(AbortSignal, "any")
   expect(await client<typeof Shop>("http://localhost", { fetch }).result("Order", key)).toBe(null)

@@ -88,7 +88,12 @@ const programOf = (effects: Array<Mark>) => {
     }
   })
   const Unlisted = actor("Unlisted", { initial: 0, calls: {} })
-  return { Job, program: { actors: [Doc, Unlisted], workflows: [Job], expose: [Doc, Job, Unlisted] } }
+  const expose = [
+    { actor: Doc, calls: ["like", "export"], state: true },
+    { workflow: Job, events: [Done, Note] },
+    { actor: Unlisted, calls: [], state: true }
+  ]
+  return { Job, program: { actors: [Doc, Unlisted], workflows: [Job], expose } }
 }
 
 const play = async (seed: number) => {
@@ -163,7 +168,7 @@ const play = async (seed: number) => {
     })
     exchanges.push(exchange)
     answers.push(
-      app.fetch(request, pick({ authorize }, { authorize, allowOrigins: ["*"] }, authorize as never)).then(
+      app.fetch(request, pick({ authorize }, { authorize, allowOrigins: ["*"] }, { authorize })).then(
         async (response) => Object.assign(exchange, { status: response.status, text: await response.text() })
       )
     )

@@ -17,11 +17,11 @@ const Box = actor("Box", {
   calls: { tag() {}, pay() {}, plan() {}, add() {} }
 })
 
-const program = { actors: [Box], expose: [Box] }
+const program = { actors: [Box], expose: [{ actor: Box, calls: ["tag", "pay", "plan", "add"], state: true }] }
 
 it("server-sent events forbid compression, which would hold them back", async () => {
   const app = await open(program)
-  const { body, headers } = await app.fetch(new Request("http://localhost/changes/Box/one"))
+  const { body, headers } = await app.fetch(new Request("http://localhost/changes/Box/one"), { authorize: "public" })
   await body!.cancel()
   expect(headers.get("cache-control")).toContain("no-transform")
 })
@@ -33,7 +33,7 @@ it("the path of a wrong element of a set has only texts, so a member can pass it
 
 it("OpenAPI requires a union, keeps the fields beside a date, and says why Zod Mini has no types", async () => {
   const app = await open(program)
-  const response = await app.fetch(new Request("http://localhost/openapi.json"))
+  const response = await app.fetch(new Request("http://localhost/openapi.json"), { authorize: "public" })
   const text = await response.text()
   const { paths } = JSON.parse(text) as { paths: Record<string, { post: { requestBody: object } }> }
   const bodyOf = (call: string) => paths[`/call/Box/{id}/${call}`]!.post.requestBody
@@ -50,8 +50,8 @@ it("OpenAPI has the types of a schema of Valibot that is wrapped in a Standard J
   const wrapped = { "~standard": { ...plain["~standard"], jsonSchema: { input, output: () => described("number") } } }
   const Till = actor("Till", { initial: 0, payloads: { pay: wrapped }, calls: { pay() {} } })
   const Bill = workflow("Bill", { payload: wrapped, key: () => "one", async run() {} })
-  const app = await open({ actors: [Till], workflows: [Bill], expose: [Till, Bill] })
-  const response = await app.fetch(new Request("http://localhost/openapi.json"))
+  const app = await open({ actors: [Till], workflows: [Bill], expose: [{ actor: Till, calls: ["pay"] }, Bill] })
+  const response = await app.fetch(new Request("http://localhost/openapi.json"), { authorize: "public" })
   const body = (name: string) => ({
     post: {
       requestBody: {

@@ -12,7 +12,7 @@ import { Cart, Order, program } from "./Shop.ts"
 it.each([["none", undefined], ["JSON", json], ["text", text]])(
   "a payload keeps its type with the parser %s",
   async (_, parse) => {
-    const listener = nodeListener((await open(program)).fetch, { allowHosts: ["127.0.0.1"] })
+    const listener = nodeListener((await open(program)).fetch, { authorize: "public", allowHosts: ["127.0.0.1"] })
     const server = createServer(async (request, response) =>
       listener(
         Object.assign(request, { body: request.method === "POST" ? await parse?.(request) : undefined }),
@@ -58,7 +58,7 @@ const skipUntil = async <A>(app: Awaited<ReturnType<typeof open>>, promise: Prom
 it("a server closes while a page follows an actor, waits for a run, and keeps its connections", async () => {
   const app = await open(program)
   await app.start(Order, { id: "one", items: 1 })
-  const listener = nodeListener((request) => app.fetch(new Request(request.url)))
+  const listener = nodeListener((request) => app.fetch(new Request(request.url), { authorize: "public" }))
   const server = Http.createServer({ keepAliveTimeout: 0 }, listener)
   const url = await listen(server)
   const agent = new Http.Agent({ keepAlive: true })
@@ -74,7 +74,7 @@ it("a server closes while a page follows an actor, waits for a run, and keeps it
 
 it("a server of HTTP/2 closes while a page follows an actor", async () => {
   const app = await open(program)
-  const server = createServer(nodeListener(app.fetch))
+  const server = createServer(nodeListener(app.fetch, { authorize: "public" }))
   const events = connect(await listen(server)).request({ ":path": "/changes/Cart/one" })
   await once(events, "data")
   await skipUntil(app, new Promise((closed) => server.close(closed)))
@@ -104,21 +104,16 @@ it("a server closes although a browser has opened a connection in advance", asyn
 it("stopSignal ends the streams of any other server, and their connections", async () => {
   const app = await open(program)
   const stop = new AbortController()
-  const follow = () => app.fetch(new Request("http://localhost/changes/Cart/one"), { stopSignal: stop.signal })
+  const follow = () =>
+    app.fetch(new Request("http://localhost/changes/Cart/one"), { authorize: "public", stopSignal: stop.signal })
   const events = (await follow()).text()
   stop.abort()
   expect(await skipUntil(app, events)).toContain("event: ended")
   expect((await follow()).headers.get("connection")).toBe("close")
 })
 
-it("a guard in place of the options reaches a function that adds to them", async () => {
+it("a listener refuses options that its function would ignore", async () => {
   const app = await open(program)
-  const listener = nodeListener((request, options) => app.fetch(request, { ...options }), (() => false) as never)
-  expect((await fetch(`${await listen(Http.createServer(listener))}/schemas`)).status).toBe(403)
-})
-
-it("the guard of a listener holds behind a function that takes only the request", async () => {
-  const app = await open(program)
-  const listener = nodeListener((request) => app.fetch(new Request(request.url)), { authorize: () => false })
-  expect((await fetch(`${await listen(Http.createServer(listener))}/schemas`)).status).toBe(403)
+  expect(() => nodeListener((request) => app.fetch(request, { authorize: "public" }), { authorize: () => false }))
+    .toThrow("would ignore them")
 })

@@ -29,4 +29,10 @@ export const Order = workflow("Order", {
   }
 })
 
-export const program = { actors: [Cart], workflows: [Order], expose: [Cart, Order] }
+export const exposedCart = { actor: Cart, calls: ["add", "who", "echo", "refuse"], state: true }
+
+export const program = {
+  actors: [Cart],
+  workflows: [Order],
+  expose: [exposedCart, { workflow: Order, events: [Item] }]
+}

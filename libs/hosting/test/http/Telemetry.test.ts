@@ -17,7 +17,7 @@ import { expect, it, onTestFinished, vi } from "vitest"
 import { Actors } from "../../src/index.ts"
 import { actor, workflow } from "../../src/promise.ts"
 import { flowOf, Go, open } from "../promise/Programs.ts"
-import { Cart } from "./Shop.ts"
+import { Cart, exposedCart } from "./Shop.ts"
 
 const Child = workflow("Child", { key: ({ id }: { id: string }) => id, run: (run) => run.step("pack", () => {}) })
 
@@ -42,8 +42,9 @@ it.each(["an active span", "traceparent"])(
     const request = trace.getTracer("shop").startSpan("request")
     const { spanId, traceId } = request.spanContext()
     const init = { method: "POST", body: `{"id":"one"}`, headers: { traceparent: `00-${traceId}-${spanId}-01` } }
-    if (way === "traceparent") await app.fetch(new Request("http://localhost/start/Flow", init))
-    else await context.with(trace.setSpan(context.active(), request), () => app.start(Flow, { id: "one" }))
+    if (way === "traceparent") {
+      await app.fetch(new Request("http://localhost/start/Flow", init), { authorize: "public" })
+    } else await context.with(trace.setSpan(context.active(), request), () => app.start(Flow, { id: "one" }))
     request.end()
     await app.skip("2 days")
     const all = exporter.getFinishedSpans()
@@ -109,7 +110,11 @@ it("the logger of the program gets the lines of a run, and why a schema has no t
   const logger = { debug: at("debug"), info: at("info"), warn: at("warn"), error: at("error"), fatal: at("fatal") }
   const Logs = flowOf(async (run) => run.log("paid", { cents: 5 }))
   const Plain = actor("Plain", { initial: 0, payloads: { add: v.number() }, calls: { add() {} } })
-  const { app } = await App.open({ workflows: [Logs], expose: [Plain] }, Actors.layerMemory, logger)
+  const { app } = await App.open(
+    { workflows: [Logs], expose: [{ actor: Plain, calls: ["add"] }] },
+    Actors.layerMemory,
+    logger
+  )
   onTestFinished(app.close)
   await app.execute(Logs, { id: "one" })
   expect(lines).toContainEqual(["info", { workflow: "Flow", key: "one", cents: 5 }, "paid"])
@@ -130,12 +135,18 @@ it("handlers and steps get the tracestate of their caller, and only the header o
   }
   const Looks = actor("Looks", { initial: 0, calls: { look } })
   const Later = flowOf((run) => run.sleep("replay", "1 day").then(() => run.step("look", look)))
-  const app = await open({ actors: [Looks], workflows: [Later], expose: [Looks, Later], workflowCacheBytes: 0 })
+  const app = await open({
+    actors: [Looks],
+    workflows: [Later],
+    expose: [{ actor: Looks, calls: ["look"] }, Later],
+    workflowCacheBytes: 0
+  })
   const ids = { traceId: "a".repeat(32), spanId: "b".repeat(16), traceFlags: 1 }
   const askAll = async (id: string, headers = {}): Promise<Array<string>> => {
     for (const path of ["call/Looks/a/look", "send/Looks/a/look", "start/Flow"]) {
       await app.fetch(
-        new Request(`http://localhost/${path}`, { method: "POST", body: JSON.stringify({ id }), headers })
+        new Request(`http://localhost/${path}`, { method: "POST", body: JSON.stringify({ id }), headers }),
+        { authorize: "public" }
       )
     }
     await app.skip("2 days")
@@ -152,7 +163,7 @@ it("a logger that writes its fields as JSON gets the text of an error and of its
   const lines: Array<string> = []
   const write = (...line: Array<unknown>) => lines.push(JSON.stringify(line))
   const logger = { debug: write, info: write, warn: write, error: write }
-  const { app } = await App.open({ expose: [Cart] }, Actors.layerMemory, logger)
+  const { app } = await App.open({ expose: [exposedCart] }, Actors.layerMemory, logger)
   onTestFinished(app.close)
   await app.fetch(new Request("http://localhost/state/Cart/one"), {
     authorize: () => Promise.reject(new Error("no session", { cause: new Error("the store is down") }))

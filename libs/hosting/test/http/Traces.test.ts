@@ -11,7 +11,7 @@ import { Effect, FileSystem, Layer, Logger } from "effect"
 import { Actors } from "../../src/index.ts"
 import { type Application, connect, serve } from "../../src/promise.ts"
 import { flowOf, Go } from "../promise/Programs.ts"
-import { Cart } from "./Shop.ts"
+import { Cart, exposedCart } from "./Shop.ts"
 
 const Flow = flowOf(async (run) => {
   await run.step("reserve", () => {})
@@ -19,7 +19,7 @@ const Flow = flowOf(async (run) => {
   await run.step("ship", () => {})
 })
 
-const program = { actors: [Cart], workflows: [Flow], expose: [Cart, Flow], handleSignals: false }
+const program = { actors: [Cart], workflows: [Flow], expose: [exposedCart, Flow], handleSignals: false }
 const [traceId, spanId] = ["0af7651916cd43dd8448eb211c80319c", "b7ad6b7169203331"]
 const patience = { timeout: 30_000 }
 

@@ -17,7 +17,7 @@ it("a value is kept, or refused by name", async () => {
 })
 
 it("each library names the bad field, and a transform runs once, also over HTTP", async () => {
-  const app = await open({ actors: [Box], expose: [Box] })
+  const app = await open({ actors: [Box], expose: [{ actor: Box, calls: ["zod"] }] })
   const box = app.call(Box, "a")
   expectTypeOf(box.zod).returns.resolves.toEqualTypeOf<number>()
   for (const call of [box.zod, box.valibot, box.effect]) {
@@ -26,7 +26,8 @@ it("each library names the bad field, and a transform runs once, also over HTTP"
     expect(error instanceof PayloadError && error.issues[0]!.path).toEqual(["n"])
   }
   const post = async (body: string) =>
-    (await app.fetch(new Request("http://localhost/call/Box/a/zod", { method: "POST", body }))).json()
+    (await app.fetch(new Request("http://localhost/call/Box/a/zod", { method: "POST", body }), { authorize: "public" }))
+      .json()
   expect([await box.zod({ n: 2 }), await post(`{"n":2}`)]).toEqual([200, 200])
   expect(await post(`{"n":"2"}`)).toMatchObject({ issues: [{ path: ["n"] }] })
 })

@@ -81,7 +81,7 @@ const arrivalsOf = async (make: () => unknown) => {
     await run.sleep("replay", "1 hour")
     seen.push(make() instanceof Failure ? errors[0] : errors[0].cause, ...errors.slice(1))
   })
-  const expose = [Thrower, Child]
+  const expose = [{ actor: Thrower, calls: ["raise"] }, Child]
   const app = await open({ actors: [Thrower], workflows: [Flow, Child], expose, workflowCacheBytes: 0, strict: false })
   await app.start(Flow, { id: "a" })
   await app.skip("2 hours")
@@ -90,7 +90,7 @@ const arrivalsOf = async (make: () => unknown) => {
   const bodies: Array<string> = []
   const api = client<{ Thrower: typeof Thrower; Child: typeof Child }>("http://localhost/", {
     async fetch(url, init) {
-      const response = await app.fetch(new Request(url, init))
+      const response = await app.fetch(new Request(url, init), { authorize: "public" })
       bodies.push(await response.clone().text())
       return response
     }
@@ -109,11 +109,10 @@ it("a Failure keeps its codes, and no other field", async () => {
 it("a Failure within a Failure keeps its data", async () => {
   const { remote, seen, text } = await arrivalsOf(wrapped)
   const cause = { errors: [declined] }
-  for (const error of [...seen, ...remote.map(({ cause }) => cause)]) {
-    expect(error).toMatchObject({ cause, data: { cause } })
-  }
+  for (const error of seen) expect(error).toMatchObject({ cause, data: { cause } })
+  for (const error of remote) expect(error).toMatchObject({ message: "outer", status: 422 })
   for (const error of seen) expect(error.cause.errors[0]).toBeInstanceOf(Failure)
-  expect(text).not.toMatch(/secret|stack/)
+  expect(text).not.toMatch(/secret|stack|cause/)
 })
 
 it("a Failure within a defect keeps its data, which callers over HTTP do not get", async () => {
@@ -160,13 +159,15 @@ it("a run that returns Promise.allSettled completes, and undoes nothing", async 
     ])
   )
   const app = await open({ actors: [Shop], workflows: [Flow], expose: [Flow], strict: false })
-  const fetch = (url: string, init: RequestInit) => app.fetch(new Request(url, init))
+  const fetch = (url: string, init: RequestInit) => app.fetch(new Request(url, init), { authorize: "public" })
   const api = client<{ Flow: typeof Flow }>("http://localhost/", { fetch })
-  for (const result of [await app.execute(Flow, { id: "a" }), await api.result("Flow", "a")]) {
-    expect(result).toMatchObject([{ value: "paid" }, { reason: declined }, { reason: whole }])
-    expect(result).toMatchObject([{}, { reason: expect.any(Error) }, { reason: { cause: { name: "TypeError" } } }])
+  const own = await app.execute(Flow, { id: "a" })
+  for (const result of [own, await api.result("Flow", "a")]) {
+    expect(result).toMatchObject([{ value: "paid" }, { reason: declined }, { reason: expect.any(Error) }])
   }
-  expect(await (await fetch("http://localhost/result/Flow/a", {})).text()).not.toMatch(/secret|stack/)
+  expect(own).toMatchObject([{}, { reason: expect.any(Error) }, { reason: whole }])
+  expect(own).toMatchObject([{}, {}, { reason: { cause: { name: "TypeError" } } }])
+  expect(await (await fetch("http://localhost/result/Flow/a", {})).text()).not.toMatch(/secret|stack|cause/)
   expect(undone).toEqual([])
 })
 

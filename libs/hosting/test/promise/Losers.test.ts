@@ -105,11 +105,12 @@ for (const repeats of [false, true]) {
         await run.continueWith(payload)
       }
     })
-    const app = await open({ workflows: [Plan], expose: [Plan] })
+    const app = await open({ workflows: [Plan], expose: [{ workflow: Plan, events: [Paid] }] })
     await app.start(Plan, { id: "a" })
     const post = (key: string) =>
       app.fetch(
-        new Request("http://localhost/emit/Plan/a/Paid", { method: "POST", headers: { "idempotency-key": key } })
+        new Request("http://localhost/emit/Plan/a/Paid", { method: "POST", headers: { "idempotency-key": key } }),
+        { authorize: "public" }
       )
     for (const key of ["one", "one", "two", "two"]) {
       expect((await post(key)).status).toBe(202)

@@ -87,12 +87,15 @@ it.each<[string, () => unknown]>([
   [`key of W is "id"`, () => workflow("W", { key: "id" } as never)],
   [`unknown field "repeat"`, () => event("E", { repeat: true } as never)],
   ["attempts of A is NaN", () => open({ actors: [actorWith({ attempts: NaN })] })],
-  [`exposed A is "hidden"`, () => open({ expose: [{ actor: actorWith({}), state: "hidden" as never }] })],
+  [`exposed A is "hidden"`, () => open({ expose: [{ actor: actorWith({}), calls: [], state: "hidden" as never }] })],
   ["workflow in expose.*Actors.expose", () => open({ expose: [{ workflow: withOptions({}).effect as never }] })],
   ["workflow in expose", () => open({ expose: [{ workflow: actorWith({}) as never }] })],
-  ["actor in expose", () => open({ expose: [{ actor: actorWith({}).effect as never }] })],
+  ["actor in expose", () => open({ expose: [{ actor: actorWith({}).effect as never, calls: [] }] })],
   ["entry 1 of events of Flow", () => open({ expose: [{ workflow: withOptions({}), events: ["Go" as never] }] })],
-  ["entry 1 of streams of A", () => open({ expose: [{ actor: actorWith({}), streams: [undefined as never] }] })],
+  [
+    "entry 1 of streams of A",
+    () => open({ expose: [{ actor: actorWith({}), calls: [], streams: [undefined as never] }] })
+  ],
   ["has an empty entry", () => workflow("W", { key: () => "a", limit: [{ key: "a" }, undefined] } as never)],
   ["write workflows", () => open({ workflow: [] } as never)],
   [`retention is "1 day"`, () => open({ retention: "1 day" } as never)]

@@ -112,11 +112,16 @@ it("a step of Effect keeps its stack too", async () => {
 it("a caller from outside gets no stack", async () => {
   const Bug = flowOf((run) => run.step("total", () => addUp(), once))
   const Declined = workflow("Declined", { key: () => "one", run: (run) => run.step("pay", decline) })
-  const app = await open({ actors: [Till], workflows: [Bug, Declined], expose: [Till, Bug, Declined] })
+  const app = await open({
+    actors: [Till],
+    workflows: [Bug, Declined],
+    expose: [{ actor: Till, calls: ["total"] }, Bug, Declined]
+  })
   for (const path of ["execute/Flow", "execute/Declined", "call/Till/one/total"]) {
     const headers = { "content-type": "application/json" }
     const response = await app.fetch(
-      new Request(`http://app/${path}`, { method: "POST", headers, body: `{"id":"one"}` })
+      new Request(`http://localhost/${path}`, { method: "POST", headers, body: `{"id":"one"}` }),
+      { authorize: "public" }
     )
     const text = await response.text()
     expect(text).toMatch(/unexpected error|declined/)

@@ -336,13 +336,19 @@ it.each([
 })
 
 describe("over HTTP", () => {
-  const browserOf = async (ifExists: ReadonlyArray<"rerun" | "replace">, authorize?: Authorize) => {
+  const browserOf = async (
+    ifExists: ReadonlyArray<"rerun" | "replace">,
+    authorize: Authorize | "public" = "public"
+  ) => {
     const sessions: Array<Array<string>> = []
     const all = { Job: jobOf(), Chat: chatOf(sessions), Message }
     const workflows = [all.Job, all.Chat]
-    const app = await open({ workflows, expose: workflows.map((workflow) => ({ workflow, ifExists })) })
-    const fetch = (url: string, init?: RequestInit) => app.fetch(new Request(url, init), authorize && { authorize })
-    return { ...all, app, sessions, api: client<typeof all>("http://app", { fetch, retryMillis: 0 }) }
+    const app = await open({
+      workflows,
+      expose: workflows.map((workflow) => ({ workflow, events: workflow.events, ifExists }))
+    })
+    const fetch = (url: string, init?: RequestInit) => app.fetch(new Request(url, init), { authorize })
+    return { ...all, app, sessions, api: client<typeof all>("http://localhost", { fetch, retryMillis: 0 }) }
   }
 
   it("a start may do only what expose allows", async () => {
@@ -356,7 +362,7 @@ describe("over HTTP", () => {
     const { api, app, sessions } = await browserOf(["rerun", "replace"])
     await api.start("Job", version(1))
     await api.start("Job", version(2), { ifExists: "replace" })
-    const result = app.fetch(new Request("http://app/result/Job/one?timeout=1h"))
+    const result = app.fetch(new Request("http://localhost/result/Job/one?timeout=1h"), { authorize: "public" })
     for (const value of ["a", "b", "a"]) {
       await api.start("Chat", one, { event: "Message", value, idempotencyKey: value })
       await app.skip("1 hour")

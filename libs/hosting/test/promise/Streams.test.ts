@@ -115,7 +115,9 @@ it("server-sent events resume at Last-Event-ID, and end with their run", async (
   })
   const app = await open({ workflows: [Flow], expose: [{ workflow: Flow, streams: [Lines] }] })
   const get = (path: string, id = "") =>
-    app.fetch(new Request(`http://localhost/stream/Flow/${path}`, { headers: { "last-event-id": id } }))
+    app.fetch(new Request(`http://localhost/stream/Flow/${path}`, { headers: { "last-event-id": id } }), {
+      authorize: "public"
+    })
   const eventsOf = async (response: Response) =>
     [...(await response.text()).matchAll(/^id: (.*)\ndata: (.*)/gm)].map(([, id, data]) => ({
       id,

@@ -48,7 +48,8 @@ const Chat = workflow("Chat", {
 export const onServer = async (): Promise<number> => {
   await (await serveTest({ actors: [Counter], patience: time })).skip(time)
   await connect({ leaseTtl: time })
-  const app = await serve({ workflows: [Chat], expose: [Chat, Counter], retention: { workflows: time } })
+  const expose = [{ workflow: Chat, events: [Said] }, { actor: Counter, calls: ["add"] }]
+  const app = await serve({ workflows: [Chat], expose, retention: { workflows: time } })
   await app.call(Counter, "a").reset()
   await app.emit(Chat, "a", Stop)
   // @ts-expect-error The payload is a number.

@@ -1,5 +1,5 @@
 /** Lets a program decide on each request by what it asks for, and not by its URL. */
-import { Effect } from "effect"
+import { Effect, Option } from "effect"
 import { isDeepStrictEqual } from "node:util"
 import * as RunQueries from "../admin/runs/RunQueries.ts"
 import * as CallerIdentity from "../actors/CallerIdentity.ts"
@@ -9,6 +9,7 @@ import type { RelayedOperation, Prepared } from "@dkv/shards/delivery/relay/Rela
 import * as Format from "@dkv/workflows/journal/Format"
 import * as ErrorResponses from "./ErrorResponses.ts"
 import type * as RequestParsing from "./RequestParsing.ts"
+import * as SharedKeys from "./SharedKeys.ts"
 
 /** What a request asks for. The strings are decoded, and empty where the route has none. */
 export interface Access {
@@ -33,8 +34,23 @@ export type Authorize = (access: Access, request: Request) => Verdict | PromiseL
 
 type Decide = (access: Access) => ReturnType<Authorize>
 
+/** An open stream or wait is decided again after this time. The program has as long for that decision. */
+const recheckMillis = 30_000
+
 /** Returns the request to serve, or the program's own answer. */
 export const check = Effect.fnUntraced(function*(
+  target: Target.Target,
+  given: RequestParsing.Request,
+  decide: Decide | "public"
+): Effect.fn.Return<RequestParsing.Request | Response, Problem.Problem> {
+  const key = given.idempotencyKey
+  if (decide === "public" && key === undefined) return given
+  const allowed = yield* checkAccess(target, given, decide === "public" ? () => true : decide)
+  if (key !== undefined && !(allowed instanceof Response)) yield* SharedKeys.refuseRepeat(target.store, allowed, key)
+  return allowed
+})
+
+const checkAccess = Effect.fnUntraced(function*(
   target: Target.Target,
   given: RequestParsing.Request,
   decide: Decide
@@ -43,9 +59,9 @@ export const check = Effect.fnUntraced(function*(
   const verdict = yield* verdictOf(decide, accessOf(given, prepared))
   if (verdict instanceof Response) return verdict
   const caller = verdict === true ? undefined : verdict
-  // One user must not get the stored result of another by guessing a key. Earlier releases have stored keys in this form.
+  // A user must not get the stored result of another, or of server code, by guessing a key. Earlier releases have stored keys in this form.
   const idempotencyKey = given.idempotencyKey && JSON.stringify([caller, given.idempotencyKey])
-  const allowed = { ...given, caller, idempotencyKey, prepared }
+  const allowed = { ...given, caller, idempotencyKey, prepared, revoked: revoked(decide, accessOf(given, prepared)) }
   if (kinds[given.route] !== "start") return allowed
 
   // If the schema generates the key, a repeat is about the run of the first request. Only the name of the user leads to that run.
@@ -93,6 +109,7 @@ const withAdmit = (
 ): RequestParsing.Request => ({
   ...allowed,
   prepared,
+  revoked: revoked(decide, accessOf(allowed, prepared)),
   admit: Effect.fnUntraced(function*(start) {
     const payload = Format.payloadOf(start)
     if (allowed.caller !== undefined && start.caller === allowed.caller) return
@@ -105,6 +122,15 @@ const withAdmit = (
     const access = { ...accessOf(allowed, prepared), action: stored ? allowed.route : "result", payload: stored?.value }
     if ((yield* verdictOf(decide, access)) instanceof Response) return yield* refused
   })
+})
+
+/** Ends when the program no longer allows the access. An error or a missing decision counts as a refusal. */
+const revoked = Effect.fnUntraced(function*(decide: Decide, access: Access): Effect.fn.Return<void> {
+  while (true) {
+    yield* Effect.sleep(recheckMillis)
+    const verdict = yield* Effect.option(Effect.timeout(verdictOf(decide, access), recheckMillis))
+    if (Option.isNone(verdict) || verdict.value instanceof Response) return
+  }
 })
 
 const preview = (target: Target.Target, request: RequestParsing.Request): Effect.Effect<Prepared, Problem.Problem> =>

@@ -2,6 +2,7 @@
  * Keeps pages of other sites from calling through their visitor's browser (Fetch Standard, "CORS protocol"; Fetch Metadata §2.3).
  * A body counts as JSON whatever its type, so a plain form could otherwise call an actor with the visitor's cookies.
  */
+import { isIP } from "node:net"
 import * as Problem from "@dkv/shards/delivery/relay/Problem"
 
 /** A read passes, because the browser hides its answer from the page. */
@@ -49,6 +50,7 @@ export const headersOf = ({ headers, method }: Request, allowed: ReadonlyArray<s
   const origin = headers.get("origin")
   return !isAllowed(origin, allowed) ? {} : {
     "access-control-allow-origin": origin,
+    "access-control-expose-headers": "retry-after",
     vary: "origin",
     ...isNamed(origin, allowed) && { "access-control-allow-credentials": "true" },
     ...method === "OPTIONS" && {
@@ -64,17 +66,27 @@ const isAllowed = (origin: string | null, allowed: ReadonlyArray<string>): origi
 const isNamed = (origin: string | null, allowed: ReadonlyArray<string>): boolean =>
   origin !== null && [allowed].flat().includes(origin)
 
-/** By DNS rebinding, a foreign page becomes the same site as a server without TLS. Only its `Host` then shows what it is. */
+/**
+ * By DNS rebinding, a foreign page becomes the same site as a server without TLS. Only its `Host` then shows what it is. The scheme of
+ * the URL proves nothing, because frameworks take it from a header or assume it.
+ */
 export const hostRefusalOf = (
   { headers }: Request,
   url: URL,
   allowed: ReadonlyArray<string> | undefined
 ): Problem.Problem | undefined => {
-  if (allowed === undefined) return undefined
-  const nameOf = (host: string): string | undefined =>
-    URL.parse(host.includes("://") ? host : `http://${host}`)?.hostname
-  const name = nameOf(headers.get("host") ?? url.host)
-  return name !== undefined && [allowed].flat().some((host) => typeof host === "string" && nameOf(host) === name)
+  const name = hostNameOf(headers.get("host") ?? url.host)
+  const isListed = (host: unknown): boolean => typeof host === "string" && (host === "*" || hostNameOf(host) === name)
+  return name !== undefined && (allowed === undefined ? needsNoDns(name) : [allowed].flat().some(isListed))
     ? undefined
-    : refusal(`this server does not answer for the host ${name}: add it to allowHosts`)
+    : refusal(
+      `this server does not answer for the host ${name}, which may be that of a foreign page: add it to allowHosts`
+    )
 }
+
+const hostNameOf = (host: string): string | undefined =>
+  URL.parse(host.includes("://") ? host : `http://${host}`)?.hostname
+
+/** A foreign name server cannot change what these mean (RFC 6761 §6.3). */
+const needsNoDns = (name: string): boolean =>
+  name === "localhost" || name.endsWith(".localhost") || name.startsWith("[") || isIP(name) !== 0

@@ -23,9 +23,9 @@ export interface ExposedActor {
 }
 
 export interface Selection {
-  /** Default: all calls, also those that only timers use. */
-  readonly calls?: ReadonlyArray<string> | undefined
-  /** Whether the state can be read and followed. Default true. */
+  /** The calls that external callers may make. */
+  readonly calls: ReadonlyArray<string>
+  /** Whether the state can be read and followed. Default false. */
   readonly state?: boolean | undefined
   /** Default: none. */
   readonly streams?: ReadonlyArray<DurableStream> | undefined
@@ -33,7 +33,8 @@ export interface Selection {
 
 export const make = Effect.fnUntraced(
   function*(type: string, { calls, definition, group }: Known, selection: Selection): Effect.fn.Return<ExposedActor> {
-    const names = selection.calls ?? [...calls.keys()]
+    const names = selection.calls
+    if (!Array.isArray(names)) return yield* Effect.die(noList(type, [...calls.keys()]))
     const missing = names.find((name) => !calls.has(name))
     if (missing !== undefined) {
       return yield* Effect.die(
@@ -83,7 +84,7 @@ export const make = Effect.fnUntraced(
       name: type,
       calls: rpcs.map((rpc) => HttpValues.describeCall(rpc)),
       ...HttpValues.describeStreams(selection.streams),
-      ...isOn(`state of the exposed ${type}`, selection.state ?? true) && {
+      ...isOn(`state of the exposed ${type}`, selection.state ?? false) && {
         state: {
           schema: HttpValues.describe(definition.state, "output"),
           version: definition.version ?? 1,
@@ -94,6 +95,14 @@ export const make = Effect.fnUntraced(
     return { entry, group, perform }
   }
 )
+
+const noList = (type: string, calls: ReadonlyArray<string>): Error =>
+  new Error(
+    `expose is wrong: it does not list the calls of ${type}, and some may be meant only for your own code. ` +
+      `Write { actor: ${type}, calls: […] } with the public ones of [${
+        calls.join(", ")
+      }]. Add state: true to show the state`
+  )
 
 const keyIsUsed = Problem.make(
   "aborted",

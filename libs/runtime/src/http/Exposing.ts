@@ -33,8 +33,8 @@ type Entry =
     readonly streams?: ReadonlyArray<DurableStream> | undefined
   }
 
-/** A whole actor or a part of it, or a workflow with the events that may be sent to it. */
-export type Exposed = AnyActor | Workflow.Any | Entry
+/** An actor with its public calls, or a workflow with its public events. A workflow alone has none. */
+export type Exposed = Workflow.Any | Entry
 
 type Needs = Actors | WorkflowEngine.WorkflowEngine
 
@@ -57,19 +57,19 @@ export const expose = (all: ReadonlyArray<Exposed>): Layer.Layer<never, never, N
     if (isRunner) yield* RelayServer.serve(store, session, sender.nextId(), provider, externalBytesMax)
   }))
 
+/** An actor alone has no list of calls, and is refused for that. */
 const entryOf = (given: Exposed): Entry =>
   Predicate.hasProperty(given, "actor") || Predicate.hasProperty(given, "workflow")
     ? given as Entry
     : Predicate.hasProperty(given, "payloadSchema")
     ? { workflow: given as Workflow.Any }
-    : { actor: given }
+    : { actor: given } as never
 
 const providerOf = Effect.fnUntraced(
   function*(entries: ReadonlyArray<Entry>): Effect.fn.Return<RelayServer.Runner, never, Needs> {
     const actors = new Map<string, ExposedActor.ExposedActor>()
     const workflows = new Map<string, ExposedWorkflow.ExposedWorkflow>()
     for (const [at, entry] of entries.entries()) {
-      // A mistyped `calls` must not expose all calls.
       const options = "workflow" in entry
         ? ["workflow", "events", "streams", "ifExists"]
         : ["actor", "calls", "state", "streams"]

@@ -12,20 +12,15 @@ import { Actors } from "../actors/ActorsService.ts"
 import { clockOf } from "@dkv/shards/storage/Store"
 import type { RelayedOperation } from "@dkv/shards/delivery/relay/RelayedOperation"
 import * as Problem from "@dkv/shards/delivery/relay/Problem"
+import type { Layout } from "@dkv/shards/storage/Layout"
 import * as Records from "@dkv/shards/storage/Records"
 import { entityOf } from "@dkv/workflows/journal/Format"
 
 /** Returns `generated`, or the payload of an earlier request with the same idempotency key and the same body. */
 export const firstPayload = Effect.fnUntraced(
-  function*(
-    { idempotencyKey, payload, type }: RelayedOperation,
-    generated: unknown
-  ): Effect.fn.Return<unknown, Problem.Problem, Actors> {
+  function*(operation: RelayedOperation, generated: unknown): Effect.fn.Return<unknown, Problem.Problem, Actors> {
     const { sender, store: { client, layout } } = yield* Actors
-    const key = layout.result(
-      entityOf({ workflowName: type, executionId: "start" }),
-      hash("sha256", JSON.stringify([idempotencyKey, payload]))
-    )
+    const key = placeOf(layout, operation)
     const listed: Records.Finished = { keys: [key.slice(layout.prefix.length)] }
     const outcome = yield* Effect.mapError(
       client.transact({
@@ -44,3 +39,13 @@ export const firstPayload = Effect.fnUntraced(
     return outcome.succeeded ? generated : Records.decode(Option.getOrThrow(outcome.results.first))
   }
 )
+
+/** The key in the store that has the first payload. */
+export const placeOf = (
+  layout: Layout,
+  { idempotencyKey, payload, type }: Pick<RelayedOperation, "idempotencyKey" | "payload" | "type">
+): string =>
+  layout.result(
+    entityOf({ workflowName: type, executionId: "start" }),
+    hash("sha256", JSON.stringify([idempotencyKey, payload]))
+  )

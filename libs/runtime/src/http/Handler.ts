@@ -1,12 +1,13 @@
 /** The routes for external calls as a function from `Request` to `Response` (Fetch Standard §5), for the server of a program. */
 // @effect-diagnostics asyncFunction:off
-import { Context, Deferred, Effect, Exit, Predicate, Scope, Stream } from "effect"
+import { Context, Deferred, Effect, Exit, Scope, Stream } from "effect"
 import * as Limits from "@dkv/shards/base/Limits"
 import * as RequestLimit from "@dkv/shards/delivery/relay/RequestLimit"
 import * as Problem from "@dkv/shards/delivery/relay/Problem"
 import { Actors } from "../actors/ActorsService.ts"
 import * as ServerShutdown from "./ServerShutdown.ts"
 import * as CrossSite from "./CrossSite.ts"
+import * as Disclosure from "./Disclosure.ts"
 import * as RequestParsing from "./RequestParsing.ts"
 import * as Routes from "./Routes.ts"
 import { AsyncLocalStorage } from "node:async_hooks"
@@ -20,9 +21,9 @@ export type { HandlerOptions }
 
 type Given = HandlerOptions & { readonly parent: Spans.Parent }
 
-export type Handler = (request: Request, options?: HandlerOptions) => Promise<Response>
+export type Handler = (request: Request, options: HandlerOptions) => Promise<Response>
 
-/** Serves what this process exposes. It has no login: the option `authorize` decides who may call. */
+/** Serves what this process exposes. The option `authorize` decides who may call. Without it, the handler rejects. */
 export const handler: Effect.Effect<Handler, never, Actors> = Effect.gen(function*() {
   const [{ exposed, inbox }, context] = [yield* Actors, yield* Effect.context()]
   const capacity = RequestLimit.make(inbox.mailboxes.budget.externalBytesMax)
@@ -41,8 +42,8 @@ export const handler: Effect.Effect<Handler, never, Actors> = Effect.gen(functio
     const method = request.method === "HEAD" ? "GET" : request.method
     const idempotencyKey = request.headers.get("idempotency-key") ?? undefined
     const lastEventId = request.headers.get("last-event-id") ?? undefined
-    const target = { ...exposed, isGuarded: authorize !== undefined, stopped: stopSignal && stopped(stopSignal) }
-    return bodyOf(request, authorize !== undefined).pipe(
+    const target = { ...exposed, isGuarded: authorize !== "public", stopped: stopSignal && stopped(stopSignal) }
+    return bodyOf(request, authorize !== "public").pipe(
       Effect.flatMap((body) => {
         const incoming = {
           method,
@@ -56,15 +57,17 @@ export const handler: Effect.Effect<Handler, never, Actors> = Effect.gen(functio
         }
         const served = Effect.gen(function*() {
           const asked = yield* RequestParsing.read(incoming)
-          const allowed = authorize === undefined
-            ? asked
-            : yield* Authorization.check(target, asked, (access) => authorize(access, unread(request, body)))
+          const allowed = yield* Authorization.check(
+            target,
+            asked,
+            authorize === "public" ? authorize : (access) => authorize(access, unread(request, body))
+          )
           return allowed instanceof Response ? allowed : yield* Routes.answer(target, allowed, basePath)
         })
         return method === "GET" ? served : capacity(body.length, served)
       }),
       Effect.catch((problem) =>
-        Effect.succeed(Routes.failure(Routes.disclosed(exposed, problem), path, request.headers.get("accept")))
+        Effect.succeed(Routes.failure(Disclosure.problem(exposed, problem), path, request.headers.get("accept")))
       )
     )
   }
@@ -99,7 +102,7 @@ export const handler: Effect.Effect<Handler, never, Actors> = Effect.gen(functio
   })
 
   const run = Effect.runPromiseWith(context)
-  const handle = (request: Request, given: HandlerOptions = {}): Promise<Response> => {
+  return async (request, given) => {
     const options = Options.check(given)
     const active = Context.get(context, OpenTelemetry.Current)?.active()
     const parent = active === undefined
@@ -110,17 +113,14 @@ export const handler: Effect.Effect<Handler, never, Actors> = Effect.gen(functio
       : Spans.parentOf(active)
     const stopSignal = options.stopSignal ?? ServerShutdown.signal()
     // A framework keeps the cookies of a request in its asynchronous context.
-    const authorize = options.authorize && AsyncLocalStorage.bind(options.authorize)
-    return run(
+    const authorize = options.authorize === "public" ? options.authorize : AsyncLocalStorage.bind(options.authorize)
+    return await run(
       Effect.raceFirst(
         Effect.map(aborted(request), () => new Response(null, { status: 499 })),
         respond(request, { ...options, authorize, parent, stopSignal })
       )
     )
   }
-  // The options may be a promise that the program has not awaited.
-  return async (request, options) =>
-    handle(request, Predicate.isPromise(options) ? await (options as Promise<never>) : options)
 })
 
 /** A page of another site could not read the status without them. The headers of a response may be immutable. */

@@ -4,7 +4,7 @@ import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from "node:
 import type { Http2ServerRequest, Http2ServerResponse } from "node:http2"
 import { Readable } from "node:stream"
 import * as ServerShutdown from "./ServerShutdown.ts"
-import { type HandlerOptions, inherited, withGuard } from "./HandlerOptions.ts"
+import type { HandlerOptions } from "./HandlerOptions.ts"
 
 /** Fastify wraps the objects of Node. */
 type Incoming = (IncomingMessage | Http2ServerRequest | { readonly raw: IncomingMessage | Http2ServerRequest }) & {
@@ -16,13 +16,25 @@ type Outgoing = ServerResponse | Http2ServerResponse | {
   getHeaders(): OutgoingHttpHeaders | Record<string, OutgoingHttpHeaders[string]>
 }
 
-/** `fetch` is the handler of actors, or a function of the program that calls it. */
-export const nodeListener =
-  (
-    fetch: (request: Request, options?: HandlerOptions) => Response | Promise<Response>,
-    options?: HandlerOptions
-  ): (incoming: Incoming, outgoing: Outgoing) => void =>
-  (given, reply) => {
+type Listener = (incoming: Incoming, outgoing: Outgoing) => void
+
+/** `fetch` is the handler of actors, or a function of the program that calls it. It gets the options with each request. */
+export function nodeListener(fetch: (request: Request) => Response | Promise<Response>): Listener
+export function nodeListener(
+  fetch: (request: Request, options: HandlerOptions) => Response | Promise<Response>,
+  options: HandlerOptions
+): Listener
+export function nodeListener(
+  fetch: (request: Request, options: HandlerOptions) => Response | Promise<Response>,
+  options?: HandlerOptions
+): Listener {
+  if (options !== undefined && fetch.length === 1) {
+    throw new Error(
+      "nodeListener has options, but its function takes only the request, and would ignore them: " +
+        "give the options to app.fetch in that function"
+    )
+  }
+  return (given, reply) => {
     // HTTP/2 has the same methods (Node's "Compatibility API").
     const incoming = (given instanceof Readable || !("raw" in given) ? given : given.raw) as IncomingMessage
     const outgoing = unwrapped(reply)
@@ -34,8 +46,7 @@ export const nodeListener =
     outgoing.once("close", () => outgoing.writableEnded || controller.abort())
     // The next request on this connection comes after the rest of a body that was refused.
     outgoing.once("finish", () => incoming.removeAllListeners("data").resume())
-    const own = withGuard(options)
-    const answer = () => inherited.run(fetch.length === 1 ? own?.authorize : undefined, fetch, request.success, own)
+    const answer = () => fetch(request.success, options!)
     Effect.promise(() => Promise.resolve(ServerShutdown.within(incoming, outgoing, answer))).pipe(
       Effect.flatMap((response) => send(response, outgoing, controller.signal)),
       Effect.catchCause((cause) =>
@@ -47,6 +58,7 @@ export const nodeListener =
       Effect.runFork
     )
   }
+}
 
 const unwrapped = (reply: Outgoing): ServerResponse => {
   if (!("hijack" in reply)) return reply as ServerResponse

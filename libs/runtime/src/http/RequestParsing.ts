@@ -65,6 +65,8 @@ export interface Request extends Pick<Incoming, "caller" | "parent">, Pick<Relay
   /** The payload that `authorize` has allowed. */
   readonly prepared?: Prepared | undefined
   readonly admit?: Admit
+  /** Ends when `authorize` no longer allows the request. */
+  readonly revoked?: Effect.Effect<void>
 }
 
 /** Fails unless the answer to an `execute` may be about the run with this start. */
@@ -157,7 +159,7 @@ export const readingOf = (query: URLSearchParams): Effect.Effect<ReadOptions, Pr
 
 /**
  * The header is a quoted string (draft-ietf-httpapi-idempotency-key-header §2.1), and most clients leave the quotes out. It has one
- * character for each byte: curl sends UTF-8, and `fetch` Latin-1. All must give the key that code and `dkvctl` use.
+ * character for each byte: curl sends UTF-8, and `fetch` Latin-1. At a member, all must give the key that code and `dkvctl` use.
  */
 const keyIn = (header: string): string => {
   const bytes = Buffer.from(header, "latin1")

@@ -1,7 +1,9 @@
 /** Serves the routes for external calls, for a member and for the handler of a program. */
 import { Effect, type Scope, Stream } from "effect"
+import type { Catalog } from "@dkv/shards/delivery/relay/Catalog"
 import * as Problem from "@dkv/shards/delivery/relay/Problem"
 import * as Target from "@dkv/shards/delivery/relay/Target"
+import * as Disclosure from "./Disclosure.ts"
 import * as StateRoutes from "./StateRoutes.ts"
 import * as OpenApi from "./OpenApi.ts"
 import * as RequestParsing from "./RequestParsing.ts"
@@ -22,7 +24,7 @@ export type Served = Effect.Effect<Response, Problem.Problem, Scope.Scope>
 export const serve = (target: Target.Target, incoming: RequestParsing.Incoming): Served =>
   RequestParsing.read(incoming).pipe(
     Effect.flatMap((request) => answer(target, request, incoming.basePath)),
-    Effect.mapError((problem) => disclosed(target, problem))
+    Effect.mapError((problem) => Disclosure.problem(target, problem))
   )
 
 /** `EventSource` stops for good at an error status (HTML Standard §9.2.2). So during an outage, it gets a stream that ends at once. */
@@ -46,31 +48,34 @@ export const answer = (target: Target.Target, whole: RequestParsing.Request, bas
     case "call":
       return Effect.map(
         Target.perform(target, { ...request, kind: route }),
-        (result) => json(200, HttpValues.shown(result))
+        (result) => json(200, Disclosure.value(target, HttpValues.shown(result)))
       )
     case "send":
     case "emit":
       return Effect.as(Target.perform(target, { ...request, kind: route }), json(202, {}))
     case "state":
-      return Effect.map(StateRoutes.get(target, type, id), (state) => json(200, state))
+      return Effect.map(StateRoutes.get(target, type, id), (state) => json(200, Disclosure.value(target, state)))
     case "changes":
-      return ofEvents(target, ServerSentEvents.changes(target, whole))
+      return ofEvents(target, whole, ServerSentEvents.changes(target, whole))
     case "stream":
-      return ofEvents(target, ServerSentEvents.stream(target, whole))
+      return ofEvents(target, whole, ServerSentEvents.stream(target, whole))
     case "start":
       return Effect.map(
         RunRoutes.start(target, type, payload, { ...request, ifExists: whole.ifExists, event: whole.event }),
         ({ key }) => json(202, { key })
       )
     case "execute":
-      return Effect.map(RunRoutes.execute(target, type, payload, timeoutMillis, request, whole.admit), ofProgress)
+      return ofProgress(
+        target,
+        RunRoutes.execute(forWait(target, whole), type, payload, timeoutMillis, request, whole.admit)
+      )
     case "result":
-      return Effect.map(RunRoutes.result(target, type, id, timeoutMillis), ofProgress)
+      return ofProgress(target, RunRoutes.result(forWait(target, whole), type, id, timeoutMillis))
     case "schemas":
-      return Effect.map(Target.catalog(target), (catalog) => json(200, catalog))
+      return Effect.map(catalogOf(target), (catalog) => json(200, catalog))
     case "openapi.json": {
       const prefix = target.isLocal ? undefined : target.store.layout.prefix
-      return Effect.map(Target.catalog(target), (catalog) => json(200, OpenApi.of(catalog, basePath, prefix)))
+      return Effect.map(catalogOf(target), (catalog) => json(200, OpenApi.of(catalog, basePath, prefix)))
     }
   }
 }
@@ -81,33 +86,40 @@ const json = (status: number, value: unknown): Response => ({
   body: `${JSON.stringify(value)}\n`
 })
 
-const ofProgress = (progress: RunRoutes.Progress): Response =>
-  json(progress.status === "completed" ? 200 : 202, progress)
+const catalogOf = (target: Target.Target): Effect.Effect<Catalog, Problem.Problem> =>
+  Effect.map(Target.catalog(target), (catalog) => Disclosure.catalog(target, catalog))
+
+const ofProgress = (target: Target.Target, asked: Effect.Effect<RunRoutes.Progress, Problem.Problem>): Served =>
+  Effect.map(asked, (progress) => json(progress.status === "completed" ? 200 : 202, Disclosure.value(target, progress)))
+
+/** A wait that is no longer allowed ends as at its timeout. Its caller asks again, and gets the answer of `authorize`. */
+const forWait = (target: Target.Target, { revoked }: RequestParsing.Request): Target.Target =>
+  revoked === undefined ? target : { ...target, stopped: Effect.raceFirst(revoked, target.stopped ?? Effect.never) }
 
 /** After the status 204, an `EventSource` does not connect again (HTML Standard §9.2.1). */
-const ofEvents = (target: Target.Target, events: ServerSentEvents.ServerSentEvents): Served =>
+const ofEvents = (
+  target: Target.Target,
+  { revoked }: RequestParsing.Request,
+  events: ServerSentEvents.ServerSentEvents
+): Served =>
   Effect.map(events, (found) =>
     found === undefined ? { status: 204, type: ServerSentEvents.type, body: "" } : {
       status: 200,
       type: ServerSentEvents.type,
-      body: untilStopped(target, found).pipe(
-        Stream.catch((problem) => Stream.succeed(lastEvent(disclosed(target, problem)))),
+      body: found.pipe(
+        until(target.stopped, "this server is stopping"),
+        // The next request may have a newer token. If not, it gets the answer of `authorize`.
+        until(revoked, "authorize no longer allows this request"),
+        Stream.catch((problem) => Stream.succeed(lastEvent(Disclosure.problem(target, problem)))),
         ServerSentEvents.keptAlive,
         Stream.encodeText
       )
     })
 
-const untilStopped = (
-  { stopped }: Target.Target,
-  events: Stream.Stream<string, Problem.Problem>
-): Stream.Stream<string, Problem.Problem> =>
-  stopped === undefined ? events : Stream.interruptWhen(
-    events,
-    Effect.andThen(stopped, Effect.fail(Problem.make("unavailable", "this server is stopping: connect again")))
-  )
-
-/** The message of a defect may have secrets. A member's user may read the whole prefix, but a program's server may be public. */
-export const disclosed = ({ isLocal }: Target.Target, problem: Problem.Problem): Problem.Problem =>
-  isLocal && problem.code === "internal"
-    ? Problem.make("internal", "the request has ended with an unexpected error: see the log of the application")
-    : problem
+const until =
+  (end: Effect.Effect<void> | undefined, why: string) =>
+  (events: Stream.Stream<string, Problem.Problem>): Stream.Stream<string, Problem.Problem> =>
+    end === undefined ? events : Stream.interruptWhen(
+      events,
+      Effect.andThen(end, Effect.fail(Problem.make("unavailable", `${why}: connect again`)))
+    )

@@ -6,6 +6,7 @@ import type { Problem } from "@dkv/shards/delivery/relay/Problem"
 import * as Target from "@dkv/shards/delivery/relay/Target"
 import type { Entry } from "@dkv/shards/streams/Reader"
 import * as StateRoutes from "./StateRoutes.ts"
+import * as Disclosure from "./Disclosure.ts"
 import * as ErrorResponses from "./ErrorResponses.ts"
 import type { Request } from "./RequestParsing.ts"
 import * as HttpValues from "./HttpValues.ts"
@@ -41,7 +42,7 @@ export const changes: (target: Target.Target, request: Request) => ServerSentEve
       )
     }
     const { next, view } = yield* StateRoutes.follow(target, type, id)
-    const event = Effect.map(Effect.flatMap(next, view), dataOf)
+    const event = Effect.map(Effect.flatMap(next, view), (state) => dataOf(Disclosure.value(target, state)))
     return Stream.concat(Stream.succeed(yield* event), Stream.fromEffectRepeat(event))
   }
 )
@@ -67,15 +68,15 @@ export const stream: (target: Target.Target, request: Request) => ServerSentEven
     )
     if (isOver && lastEventId !== undefined) return undefined
     return Stream.succeed(`id: ${position}\n\n`).pipe(
-      Stream.concat(Stream.map(Stream.chunks(entries), (some) => some.map(eventOf).join(""))),
+      Stream.concat(Stream.map(Stream.chunks(entries), (some) => some.map((entry) => eventOf(target, entry)).join(""))),
       Stream.concat(Stream.succeed(finished)),
       Stream.mapError(ErrorResponses.ofAdmin)
     )
   }
 )
 
-const eventOf = (entry: Entry): string =>
-  `id: ${entry.position}\n${dataOf({ ...entry, value: HttpValues.shown(entry.value) })}`
+const eventOf = (target: Target.Target, entry: Entry): string =>
+  `id: ${entry.position}\n${dataOf({ ...entry, value: Disclosure.value(target, HttpValues.shown(entry.value)) })}`
 
 /** A comment keeps proxies waiting (§9.2.7). It reads no further than its own reader has. */
 export const keptAlive = (events: Stream.Stream<string>): Stream.Stream<string> =>

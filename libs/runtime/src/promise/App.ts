@@ -30,16 +30,18 @@ import * as HotReload from "./HotReload.ts"
 import * as DefinitionLists from "./checks/DefinitionLists.ts"
 
 type Exposed =
-  | Caller.ActorType
   | Caller.WorkflowType
   | {
     readonly actor: Caller.ActorType
-    readonly calls?: ReadonlyArray<string>
+    /** The calls that external callers may make. */
+    readonly calls: ReadonlyArray<string>
+    /** Whether the state can be read and followed. Default false. */
     readonly state?: boolean
     readonly streams?: ReadonlyArray<StreamType>
   }
   | {
     readonly workflow: Caller.WorkflowType
+    /** The events that external callers may send. Default: none. It is required if the definition has `events`. */
     readonly events?: ReadonlyArray<Caller.EventType>
     /** What a start may do with a run that has its key. A start with an event needs `rerun`. Default: nothing. */
     readonly ifExists?: ReadonlyArray<"rerun" | "replace">
@@ -73,7 +75,7 @@ export interface Calls extends Caller.Caller {
     readonly repair: (workflow: Named, key: string, action: RunAdmin.Action) => Promise<void>
     readonly repairAll: (filter: RunAdmin.Filter, action: RunAdmin.Action) => Promise<RunAdmin.Repaired>
   }
-  /** Serves what the program exposes. */
+  /** Serves what the program exposes. The option `authorize` decides who may call. */
   readonly fetch: Handler.Handler
 }
 
@@ -128,11 +130,14 @@ const exposedOf = (given: Exposed): Exposing.Exposed => {
     return { ...given, actor: actor.effect, streams: streams?.map(({ effect }) => effect) }
   }
   if (!("workflow" in given)) {
-    if (Predicate.hasProperty(given, "events")) return exposedOf({ workflow: given as Caller.WorkflowType })
-    return given.streams === undefined ? given.effect : exposedOf({ actor: given })
+    // An actor alone is refused, because it lists no calls.
+    return Predicate.hasProperty(given, "events")
+      ? exposedOf({ workflow: given })
+      : (given as Caller.WorkflowType).effect
   }
-  const { workflow, events = workflow.events, streams = workflow.streams } = given
+  const { workflow, events = [], streams = workflow.streams } = given
   if (!Predicate.hasProperty(workflow.effect, "payloadSchema")) throw notExposable("workflow")
+  if (given.events === undefined && workflow.events.length > 0) throw noEvents(workflow)
   DefinitionLists.check(`events of ${workflow.effect._tag}`, events, "effect")
   DefinitionLists.check(`streams of ${workflow.effect._tag}`, streams ?? [], "effect")
   return {
@@ -142,6 +147,14 @@ const exposedOf = (given: Exposed): Exposing.Exposed => {
     streams: streams?.map(({ effect }) => effect)
   }
 }
+
+const noEvents = ({ effect: { _tag }, events }: Caller.WorkflowType): ActorsError =>
+  new ActorsError({
+    message: `expose is wrong: it does not list the events of ${_tag}, and some may be meant only for your own code. ` +
+      `Write { workflow: ${_tag}, events: […] } with the public ones of [${
+        events.map(({ effect }) => effect.name).join(", ")
+      }]`
+  })
 
 const notExposable = (field: "actor" | "workflow"): ActorsError =>
   new ActorsError({

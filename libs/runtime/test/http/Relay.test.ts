@@ -41,7 +41,12 @@ test(
   Effect.fnUntraced(function*() {
     const { ask, keys, process, status } = yield* start
     yield* process(Shop.layer)
-    const newest = yield* process(Layer.merge(Shop.hidden, Actors.expose([Shop.Counter])))
+    const newest = yield* process(
+      Layer.merge(
+        Shop.hidden,
+        Actors.expose([{ actor: Shop.Counter, calls: ["Add", "Echo", "Slow", "Die", "Reset"], state: true }])
+      )
+    )
     yield* newest.setCut(true)
     expect(yield* Effect.all([status(slow), ask(slow, "", "key")], { concurrency: 2 })).toEqual([504, [200, 1]])
     yield* newest.setCut(false)
@@ -68,7 +73,8 @@ test(
     const { ask, process, status } = yield* start
     const calls = [Rpc.make("Add", { payload: { amount: Schema.Int } })]
     const old = yield* process(Shop.layer)
-    yield* process(Actors.expose([Actor.make("Counter", { state: Schema.Int, initial: 0, calls })]))
+    const actor = Actor.make("Counter", { state: Schema.Int, initial: 0, calls })
+    yield* process(Actors.expose([{ actor, calls: ["Add"] }]))
     const add = "POST /send/Counter/a/Add"
     expect(yield* Effect.forEach([{ by: 1 }, { amount: 1 }], (json) => status(add, json))).toEqual([202, 202])
     expect(yield* ask(add, {})).toMatchObject([400, { issues: [{ path: ["amount"] }] }])
@@ -123,7 +129,10 @@ test(
     const failure = (...all: Array<unknown>) => failureOf(run(Layer.build(Actors.expose(all as never))))
     expect(yield* failure({ actor: Shop.Counter, call: ["Add"] })).toContain("call is no option")
     expect(yield* failure({ actor: Shop.Counter, calls: ["add"] })).toContain("has no call add")
-    expect(yield* failure(Shop.Counter, Shop.Counter)).toContain("repeats")
+    for (const entry of [Shop.Counter, { actor: Shop.Counter, state: true }, { actor: Shop.Counter, calls: "Add" }]) {
+      expect(yield* failure(entry)).toContain("does not list the calls of Counter")
+    }
+    expect(yield* failure({ actor: Shop.Counter, calls: [] }, { actor: Shop.Counter, calls: [] })).toContain("repeats")
     expect(yield* failure("Counter")).toContain("neither")
   })
 )

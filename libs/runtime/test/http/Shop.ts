@@ -51,8 +51,8 @@ export const hidden = Layer.merge(
 export const layer = Layer.merge(
   hidden,
   Actors.expose([
-    { actor: Counter, calls: ["Add", "Echo", "Slow", "Die"] },
-    { actor: Vault, state: false },
+    { actor: Counter, calls: ["Add", "Echo", "Slow", "Die"], state: true },
+    { actor: Vault, calls: [] },
     { workflow: Order, events: [Approved] }
   ])
 )

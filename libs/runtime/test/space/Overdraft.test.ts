@@ -82,7 +82,7 @@ test("actors whose commits are refused share their attempts, and go on when ther
 
 test("an application with routes starts", function*({ client, deploy, keys }) {
   yield* fill(client, ranks.undo)
-  yield* deploy(Layer.merge(program(go), Actors.expose([Counter])))
+  yield* deploy(Layer.merge(program(go), Actors.expose([{ actor: Counter, calls: ["Add"] }])))
   assert.lengthOf(yield* keys("exposed/"), 1)
 })
 

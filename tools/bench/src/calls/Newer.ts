@@ -5,11 +5,11 @@ import { createServer } from "node:http"
 import * as Async from "./Async.ts"
 
 /** Exposes the actor, and serves it at this address until the process ends. */
-export const layer = (actor: Actors.Exposed, address: string): Layer.Layer<never, never, Actors.Services> => {
+export const layer = (entry: Actors.Exposed, address: string): Layer.Layer<never, never, Actors.Services> => {
   const { hostname, port } = new URL(`http://${address}`)
   const listen = Effect.map(
     Actors.handler,
-    (handler) => createServer(Actors.nodeListener(handler)).listen(Number(port), hostname)
+    (handler) => createServer(Actors.nodeListener(handler, { authorize: () => true })).listen(Number(port), hostname)
   )
-  return Layer.mergeAll(Async.layer, Actors.expose([actor]), Layer.effectDiscard(listen))
+  return Layer.mergeAll(Async.layer, Actors.expose([entry]), Layer.effectDiscard(listen))
 }

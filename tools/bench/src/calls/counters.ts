@@ -30,7 +30,7 @@ if ("member" in settings) {
   const { member, webAddress } = settings
   const [newer, rest] = webAddress === undefined
     ? [Layer.empty, Layer.empty]
-    : [(await import("./Newer.ts")).layer(Counter, webAddress), Actors.layerRest]
+    : [(await import("./Newer.ts")).layer({ actor: Counter, calls: ["Add"] }, webAddress), Actors.layerRest]
   const below = Layer.provide(Actors.layer({ address, leaseTtl }), Layer.provide(DkvNode.layer(member), rest))
   await Effect.runPromise(
     Layer.launch(Layer.provide(Layer.mergeAll(live(Counter), live(Hot), Flows.layer, newer), below))

@@ -13,7 +13,7 @@ const settings = JSON.parse(process.argv[2]!) as Settings
 await serve({
   actors: [Counter],
   workflows: [Steps, Order, Purchase, Logged],
-  expose: [Counter],
+  expose: [{ actor: Counter, calls: ["add"] }],
   leaseTtl,
   ...settings
 })

@@ -11,6 +11,10 @@ export const fixture: Fixture = {
   scenarios,
   program(deploy, log) {
     const earlier = programOf(scenarios, deploy, log)
-    return { ...earlier, actors: [...earlier.actors!, Till], expose: [Till] }
+    return {
+      ...earlier,
+      actors: [...earlier.actors!, Till],
+      expose: [{ actor: Till, calls: ["pay", "refund"], state: true }]
+    }
   }
 }

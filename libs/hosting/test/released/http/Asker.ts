@@ -31,7 +31,10 @@ export const make = ({ app, url }: Shop): (request: Request) => Promise<Answer> 
     const json = JSON.stringify(typeof body === "function" ? body(item) : body) ?? null
     const init = { method, headers, body: json }
     const response = await (to === "own"
-      ? app.fetch(new globalThis.Request(`http://localhost/api${path}`, init), { basePath: "/api" })
+      ? app.fetch(new globalThis.Request(`http://localhost/api${path}`, init), {
+        authorize: "public",
+        basePath: "/api"
+      })
       : Token.fetch(`${url}/v1/actors${path}`, init))
     const type = response.headers.get("content-type")
     const isEndless = type === "text/event-stream" && !path.includes("follow=false")

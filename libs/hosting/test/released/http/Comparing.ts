@@ -18,14 +18,16 @@ const withoutNewOptions = (today: any, released: any): unknown => {
   )
 }
 
-/** `Recording.ts` has written the file. */
+/** `Recording.ts` has written the file. `changed` has the answers that differ on purpose, by their lines in it. */
 export const expectAnswers = async (
   definition: Definition,
   requests: ReadonlyArray<Asker.Request>,
-  file: URL
+  file: URL,
+  changed: Readonly<Record<number, Partial<Asker.Answer>>> = {}
 ): Promise<void> => {
   silenceLog()
-  const answers = Fs.readFileSync(file, "utf8").trimEnd().split("\n").map((line): Asker.Answer => JSON.parse(line))
+  const answers = Fs.readFileSync(file, "utf8").trimEnd().split("\n")
+    .map((line, at): Asker.Answer => ({ ...JSON.parse(line), ...changed[at + 1] }))
   expect(answers).toHaveLength(requests.length)
 
   await withShop(definition, async (shop) => {

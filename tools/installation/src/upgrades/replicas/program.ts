@@ -202,6 +202,10 @@ if (address === "caller") {
 } else {
   const layer = Layer.merge(InvoiceLive, Actors.expose([{ workflow: Invoice, events: [Nudge.effect, Go.effect] }]))
   const workflows = [Order, Chat]
-  await serve({ ...options, address: address!, actors: [Ledger], workflows, layer, expose: [Ledger, ...workflows] })
+  const expose = [
+    { actor: Ledger, calls: ["note", "emitEarly"], state: true },
+    ...workflows.map((workflow) => ({ workflow, events: workflow.events }))
+  ]
+  await serve({ ...options, address: address!, actors: [Ledger], workflows, layer, expose })
   console.log("serving")
 }

@@ -51,7 +51,11 @@ export const shop: Definition = {
   program: {
     actors: [Cart, Vault],
     workflows: [Order, Parcel],
-    expose: [{ actor: Cart, calls: ["add", "touch", "refuse", "crash"] }, { actor: Vault, state: false }, Order]
+    expose: [
+      { actor: Cart, calls: ["add", "touch", "refuse", "crash"], state: true },
+      { actor: Vault, calls: ["open"], state: false },
+      { workflow: Order, events: [Approved] }
+    ]
   },
   prepare: (app) => app.send(NextCart, "blocked").wrap()
 }

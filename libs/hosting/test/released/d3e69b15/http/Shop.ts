@@ -43,5 +43,9 @@ const { actors = [], expose = [], workflows = [] } = earlier.program
 
 export const shop: Definition = {
   ...earlier,
-  program: { actors: [...actors, Room], workflows: [...workflows, Chat], expose: [...expose, Room, Chat] }
+  program: {
+    actors: [...actors, Room],
+    workflows: [...workflows, Chat],
+    expose: [...expose, { actor: Room, calls: ["post"], state: true }, { workflow: Chat, events: [Say, Go] }]
+  }
 }

@@ -1,0 +1,103 @@
+/** An external caller reaches and sees only what the program has listed. */
+import { Effect, Layer, Schema } from "effect"
+import { Rpc } from "effect/rpc"
+import { expect, it } from "vitest"
+import { Actor, Actors } from "../../src/index.ts"
+import { actor, event, Failure, type Program, stream, workflow } from "../../src/promise.ts"
+import { open } from "../promise/Programs.ts"
+import { Cart, Item, Order } from "./Shop.ts"
+
+const start = async (program: Program) => {
+  const app = await open(program)
+  const respond = (path: string, body?: unknown) => {
+    const init = body === undefined ? {} : { method: "POST", body: JSON.stringify(body) }
+    return app.fetch(new Request(`http://localhost/${path}`, init), { authorize: "public" })
+  }
+  return {
+    app,
+    respond,
+    status: async (path: string, body?: unknown) => (await respond(path, body)).status,
+    text: async (path: string, body?: unknown) => await (await respond(path, body)).text()
+  }
+}
+
+it("an entry that does not list its calls or its events stops the start", async () => {
+  for (const entry of [Cart, { actor: Cart, state: true }]) {
+    await expect(open({ expose: [entry as never] })).rejects.toThrow(/calls of Cart.*\[add, who, echo, refuse\]/)
+  }
+  for (const entry of [Order, { workflow: Order }, { workflow: Order, events: undefined }]) {
+    await expect(open({ expose: [entry as never] })).rejects.toThrow(/events of Order.*\[Item\]/)
+  }
+})
+
+it("a call, an event and a state are hidden unless the entry lists them", async () => {
+  const Go = event("Go")
+  const { status } = await start({
+    actors: [Cart],
+    workflows: [Order],
+    expose: [{ actor: Cart, calls: ["who"] }, { workflow: Order, events: [Go] }]
+  })
+  expect(await status("call/Cart/one/who", null)).toBe(200)
+  expect(await status("start/Order", { id: "one", items: 1 })).toBe(202)
+  for (const path of ["call/Cart/one/add", "send/Cart/one/add"]) expect(await status(path, 1)).toBe(404)
+  for (const path of ["state/Cart/one", "changes/Cart/one"]) expect(await status(path)).toBe(404)
+  expect(await status(`emit/Order/one/${Item.effect.name}`, "tea")).toBe(404)
+})
+
+const cause = new Error("secret")
+
+it("no cause of an error reaches a caller, on any route", async () => {
+  const failure = () => new Failure("try again", { left: 1, cause, inner: { cause: "secret" } })
+  const value = () => ({ failure: failure(), other: new Error("down", { cause: "secret" }), cause })
+  const Notes = stream<unknown>("Notes")
+  const Desk = actor("Desk", {
+    initial: {} as object,
+    calls: {
+      fail: () => Promise.reject(failure()),
+      async keep(self) {
+        await self.append(Notes, value())
+        return self.state = { ...value(), claim: { cause: "fire" } }
+      }
+    }
+  })
+  const Job = workflow("Job", {
+    key: ({ id }: { id: string }) => id,
+    run: async (_, { id }) => id === "fails" ? Promise.reject(failure()) : value()
+  })
+  const { respond, text } = await start({
+    actors: [Desk],
+    workflows: [Job],
+    expose: [{ actor: Desk, calls: ["fail", "keep"], state: true, streams: [Notes] }, Job]
+  })
+  const firstEvent = async (path: string): Promise<string> => {
+    for await (const chunk of (await respond(path)).body!) return Buffer.from(chunk).toString()
+    return ""
+  }
+  const texts = [
+    await text("call/Desk/one/fail", null),
+    await text("call/Desk/one/keep", null),
+    await text("state/Desk/one"),
+    await firstEvent("changes/Desk/one"),
+    await text("stream/Desk/one/Notes?follow=false"),
+    await text("execute/Job", { id: "fails" }),
+    await text("execute/Job", { id: "returns" })
+  ]
+  for (const one of texts) {
+    expect(one).toMatch(/try again.*"left":1/)
+    expect(one).not.toContain("secret")
+  }
+  expect(JSON.parse(texts[2]!).claim).toEqual({ cause: "fire" })
+})
+
+it("a declared error of Effect loses its cause, and its schema does not require one", async () => {
+  class Refused extends Schema.TaggedError<Refused>()("Refused", { left: Schema.Int, cause: Schema.Defect() }) {}
+  const Desk = Actor.make("Desk", { state: Schema.Int, initial: 0, calls: [Rpc.make("Fail", { error: Refused })] })
+  const { text } = await start({
+    layer: Layer.merge(
+      Desk.toLayer(() => ({ Fail: () => Effect.fail(new Refused({ left: 1, cause })) })),
+      Actors.expose([{ actor: Desk, calls: ["Fail"] }])
+    )
+  })
+  expect(JSON.parse(await text("call/Desk/one/Fail", null)).error).toEqual({ _tag: "Refused", left: 1 })
+  expect(await text("openapi.json")).toContain(`"required":["_tag","left"]`)
+})
