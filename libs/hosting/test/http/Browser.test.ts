@@ -1,5 +1,5 @@
 /** The client for browsers, over a connection that breaks. */
-import { expect, expectTypeOf, it, vi } from "vitest"
+import { expect, expectTypeOf, it, onTestFinished, vi } from "vitest"
 import { client } from "../../src/browser.ts"
 import { open } from "../promise/Programs.ts"
 import * as Shop from "./Shop.ts"
@@ -124,3 +124,33 @@ it.each(["fetch failed", "Failed to fetch", "Load failed", "NetworkError when at
     expect(await client<typeof Shop>("/api", { fetch }).state("Cart", "one")).toBe(1)
   }
 )
+
+const limited = (headers: Record<string, string>) =>
+  vi.fn(async () => new Response(null, { status: 204 })).mockResolvedValueOnce(
+    new Response("", { status: 429, headers })
+  )
+
+it.each([
+  { "retry-after": "30" },
+  { "retry-after": "Fri, 01 Mar 2030 10:00:30 GMT", date: "Fri, 01 Mar 2030 10:00:00 GMT" }
+])("a request and a reader wait as long as the server asks: %o", async (headers) => {
+  vi.useFakeTimers()
+  onTestFinished(() => void vi.useRealTimers())
+  const request = limited(headers).mockResolvedValueOnce(Response.json(1))
+  const reader = limited(headers)
+  const answers = Promise.all([
+    client<typeof Shop>("/api", { fetch: request }).call("Cart", "one").add(1),
+    Array.fromAsync(client<typeof Shop>("/api", { fetch: reader }).changes("Cart", "one"))
+  ])
+  await vi.advanceTimersByTimeAsync(29_999)
+  expect([request.mock.calls.length, reader.mock.calls.length]).toEqual([1, 1])
+  await vi.advanceTimersByTimeAsync(1000)
+  expect(await answers).toEqual([1, []])
+})
+
+it("a request fails at once, and without doubt, if a rate limiter asks for more time than it has", async () => {
+  const fetch = limited({ "retry-after": "61" })
+  await expect(client<typeof Shop>("/api", { fetch }).call("Cart", "one").add(1))
+    .rejects.toMatchObject({ status: 429, code: undefined, retryAfterMillis: 61_000 })
+  expect(fetch).toHaveBeenCalledOnce()
+})

@@ -23,13 +23,16 @@ export class RequestError extends Error {
   readonly issues: Problem["issues"]
   /** The data of a `Failure`, whose message this error has. The `cause` has all its fields. */
   readonly data: unknown
+  /** How long the server has asked to wait, with the header `Retry-After`. */
+  readonly retryAfterMillis: number | undefined
 
-  constructor(status: number, { code, error, issues, message }: Partial<Problem>) {
+  constructor(status: number, { code, error, issues, message }: Partial<Problem>, retryAfterMillis?: number) {
     const failure = (error ?? {}) as Record<string, unknown> & { readonly message?: string }
     super(failure.message ?? message ?? `the server has answered with the status ${status}`)
     this.status = status
     this.code = code
     this.issues = issues
+    this.retryAfterMillis = retryAfterMillis
     this.data = Json.decode(failure.data)
     if (failure._tag === "Failure") {
       this.cause = Json.errorOf({
@@ -44,12 +47,22 @@ export class RequestError extends Error {
 
 export const errorOf = async (response: Response): Promise<RequestError> => {
   const text = await response.text().catch(() => "")
+  const retryAfterMillis = retryAfterOf(response.headers)
   try {
-    return new RequestError(response.status, Object(JSON.parse(text)))
+    return new RequestError(response.status, Object(JSON.parse(text)), retryAfterMillis)
   } catch {
     const isPlain = text !== "" && response.headers.get("content-type")?.startsWith("text/plain")
-    return new RequestError(response.status, isPlain ? { message: text } : {})
+    return new RequestError(response.status, isPlain ? { message: text } : {}, retryAfterMillis)
   }
+}
+
+/** The header has seconds or a date (RFC 9110 §10.2.3). The clock of a browser may be wrong, so a date counts from that of the answer. */
+const retryAfterOf = (headers: Headers): number | undefined => {
+  const text = headers.get("retry-after") ?? ""
+  const millis = /^\d+(?:\.\d+)?$/.test(text)
+    ? Number(text) * 1000
+    : Date.parse(text) - (Date.parse(headers.get("date") ?? "") || Date.now())
+  return Number.isNaN(millis) ? undefined : Math.max(0, millis)
 }
 
 /** What a proxy answers while the application is down or slow (RFC 9110 §15, RFC 6585 §4). Those from 520 are Cloudflare's. */
@@ -98,14 +111,19 @@ export const link = (signal: AbortSignal | undefined, controller: AbortControlle
   return () => signal?.removeEventListener("abort", abort)
 }
 
-export const pause = (failures: number, signal: AbortSignal | undefined): Promise<void> =>
+/** A longer timer fires at once. */
+const timerMillisMax = 2 ** 31 - 1
+
+/** Waits before the next attempt: longer after each failure, and at least as long as the server has asked. */
+export const pause = (failures: number, signal: AbortSignal | undefined, askedMillis = 0): Promise<void> =>
   new Promise((resolve) => {
     const end = (): void => {
       clearTimeout(timer)
       signal?.removeEventListener("abort", end)
       resolve()
     }
-    const timer = setTimeout(end, signal?.aborted ? 0 : Math.min(100 * 2 ** failures, 2500) * (1 + Math.random()))
+    const millis = askedMillis + Math.min(100 * 2 ** failures, 2500) * (1 + Math.random())
+    const timer = setTimeout(end, signal?.aborted ? 0 : Math.min(millis, timerMillisMax))
     signal?.addEventListener("abort", end)
   })
 
@@ -123,17 +141,18 @@ export const repeat = async <A>(
     } catch (error) {
       if (signal?.aborted) throw signal.reason
       if (isFinal(error)) throw error
-      const { code, message, status = 0 } = error as Partial<RequestError>
-      isInDoubt ||= code !== "unavailable"
-      if (Date.now() >= (deadline ??= Date.now() + millis)) {
+      const { code, message, retryAfterMillis, status = 0 } = error as Partial<RequestError>
+      // A rate limiter has not passed the request on.
+      isInDoubt ||= code !== "unavailable" && status !== 429
+      if (Date.now() + (retryAfterMillis ?? 0) >= (deadline ??= Date.now() + millis)) {
         throw isInDoubt
           ? new RequestError(status, {
             code: "deadline_exceeded",
             message: `the request may have taken effect: ${message}`
-          })
+          }, retryAfterMillis)
           : error
       }
-      await pause(failures, signal)
+      await pause(failures, signal, retryAfterMillis)
     }
   }
 }

@@ -38,7 +38,8 @@ async function* valuesOf<A>(
 
 async function* dataOf(open: Open, signal: AbortSignal): AsyncGenerator<string> {
   const headers: Record<string, string> = { accept: "text/event-stream" }
-  for (let failures = 0; !signal.aborted; await pause(failures++, signal)) {
+  for (let failures = 0; !signal.aborted; failures++) {
+    let askedMillis: number | undefined
     try {
       for await (const { data, event, id } of eventsOf(open, headers, signal)) {
         if (event === "finished" || signal.aborted) return
@@ -52,7 +53,9 @@ async function* dataOf(open: Open, signal: AbortSignal): AsyncGenerator<string> 
       }
     } catch (error) {
       if (isFinal(error)) throw error
+      if (error instanceof RequestError) askedMillis = error.retryAfterMillis
     }
+    await pause(failures, signal, askedMillis)
   }
 }
 
