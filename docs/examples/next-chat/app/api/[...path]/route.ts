@@ -7,7 +7,15 @@ import { currentUser } from "../../../lib/login.ts"
 const allowHosts = ["localhost"]
 
 // It reads the session each time, so an open stream ends after a logout.
-const authorize: Authorize = async (access, request) => authorizeAs(await currentUser())(access, request)
+const authorize: Authorize = async (access, request) => {
+  try {
+    return await authorizeAs(await currentUser())(access, request)
+  } catch (error) {
+    // The page tries again after a 503, but not after a 500.
+    console.error(error)
+    return new Response("Your login cannot be checked now.", { status: 503 })
+  }
+}
 
 async function handle(request: Request) {
   return app.fetch(request, { basePath: "/api", allowHosts, authorize })
