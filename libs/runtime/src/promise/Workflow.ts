@@ -41,7 +41,7 @@ interface Definition<Payload, Result, Input> extends Omit<Settings<NoInfer<Paylo
   readonly payload?: Schemas.Standard<Input, Payload> | undefined
   /** Each key has one run. */
   readonly key: (payload: Payload) => string
-  /** The events that may come over HTTP, if the workflow is exposed. */
+  /** Its events. If it is exposed, its entry in `expose` must say which of them may come over HTTP. */
   readonly events?: ReadonlyArray<Caller.EventType> | undefined
   /** The streams that may be read over HTTP, if the workflow is exposed. */
   readonly streams?: ReadonlyArray<StreamType> | undefined
