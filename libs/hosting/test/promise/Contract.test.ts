@@ -171,23 +171,6 @@ it.each([[false, 1], [true, 0]])("a clear with cancel = %s names %i timers", asy
   expect(warnings.filter((text) => text.includes(`its timer "daily digest" goes on`))).toHaveLength(count)
 })
 
-it("a subclass of Failure keeps its name, and one without a name gets a warning", async () => {
-  class Declined extends Failure {
-    override readonly name = "Declined"
-  }
-  class Nameless extends Failure {}
-  const Flow = flowOf((run) =>
-    Promise.all(
-      [Declined, Nameless, Failure].map((Kind) =>
-        run.step(Kind.name, () => Promise.reject(new Kind("no"))).catch(({ name }) => name)
-      )
-    )
-  )
-  const app = await open({ workflows: [Flow], strict: false })
-  expect(await app.execute(Flow, { id: "a" })).toEqual(["Declined", "Failure", "Failure"])
-  expect(warnings).toEqual([expect.stringContaining("throws a Nameless")])
-})
-
 it("a strict test replays the steps after the last wait, so it shows a branch on a variable that a step has set", async () => {
   const code: Code = async (run) => {
     let isPaid = false

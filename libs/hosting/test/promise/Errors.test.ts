@@ -1,4 +1,5 @@
 /** An error keeps its causes, its codes and its inner errors. */
+import { runInNewContext } from "node:vm"
 import { expect, it } from "vitest"
 import { client } from "../../src/browser.ts"
 import { actor, Failure, workflow } from "../../src/promise.ts"
@@ -99,9 +100,12 @@ const arrivalsOf = async (make: () => unknown) => {
   return { seen, remote, text: bodies.join() }
 }
 
-it("a Failure keeps its codes, and no other field", async () => {
+it("a Failure keeps its class and its fields, and callers over HTTP get only its codes and its data", async () => {
   const { remote, seen, text } = await arrivalsOf(() => new Declined("no", funds))
-  for (const error of seen) expect({ ...error, message: error.message }).toEqual({ ...declined, name: "Failure" })
+  for (const error of seen) {
+    expect({ ...error, message: error.message }).toEqual({ ...declined, name: "Failure", headers: "secret" })
+    expect([error instanceof Declined, error instanceof class Other extends Failure {}]).toEqual([true, false])
+  }
   for (const error of remote) expect(error).toMatchObject({ code: "failed", status: 422, data: funds, cause: declined })
   expect(text).not.toMatch(/secret|stack/)
 })
@@ -190,6 +194,7 @@ it("an error is stored as its fields, with a mark that version 0.2.0 reads as un
   expect((await app.workflows.show(Flow, "a")).result).toEqual({
     ...declined,
     name: "Failure",
+    subclass: { classes: ["Declined"], lost: ["headers"] },
     data: { at: { $date: "1970-01-01T00:00:00.005Z" } },
     $error: { $undefined: true }
   })
@@ -208,4 +213,64 @@ it("a cause that looks like a tag stays plain", async () => {
   const box = (await open({ actors: [Box] })).call(Box, "a")
   const cause = { $set: { paid: true } }
   expect(await box.put(new Error("no update", { cause }))).toMatchObject({ cause })
+})
+
+class Expired extends Declined {
+  readonly socket = new AbortController()
+  get isFinal(): boolean {
+    return this.status === 402
+  }
+}
+
+it("a subclass keeps its base classes and its methods, and a field that was not stored throws", async () => {
+  const { seen } = await arrivalsOf(() => new Expired("no"))
+  for (const error of seen) {
+    expect([error instanceof Declined, error instanceof Expired, error.isFinal]).toEqual([true, true, true])
+    expect(() => error.socket).toThrow("the field socket of this Expired was not stored")
+  }
+})
+
+it("a Failure within a value keeps its class, and its fields are not taken for undefined", async () => {
+  const box = (await open({ actors: [Box] })).call(Box, "a")
+  const error = await box.put(await box.put(new Declined("no")))
+  expect([error instanceof Declined, error instanceof Expired]).toEqual([true, false])
+  expect(() => (error as Declined).headers).toThrow("was not stored")
+})
+
+it("instanceof refuses to guess between classes without names", async () => {
+  const [First, Second] = [1, 2].map(() => class extends Failure {})
+  const error = await (await open({ actors: [Box] })).call(Box, "a").put(new First!("no"))
+  expect(error).toBeInstanceOf(Failure)
+  expect(() => error instanceof Second!).toThrow("the class has no name")
+})
+
+it("a Failure of another copy of dkv is final, and its definitions are refused", async () => {
+  const copy = new URL("../../../shards/src/base/errors/Failure.ts?copy", import.meta.url)
+  const other: { readonly Failure: typeof Failure } = await import(copy.href)
+  class Foreign extends other.Failure {}
+  const { seen } = await arrivalsOf(() => new Foreign("no"))
+  expect(other.Failure).not.toBe(Failure)
+  for (const error of seen) expect([error instanceof Failure, error instanceof Foreign]).toEqual([true, true])
+  const Till = { ...Shop, effect: { ...Shop.effect } }
+  const own = flowOf(async () => 1)
+  const Flow = { ...own, effect: Object.create(own.effect, { errorSchema: { value: {} } }) }
+  await expect(open({ actors: [Till] })).rejects.toThrow("the actor Shop comes from another copy of dkv")
+  await expect(open({ workflows: [Flow] })).rejects.toThrow("the workflow Flow comes from another copy of dkv")
+  await expect((async () => (await open({})).call(Till, "a").die())()).rejects.toThrow("another copy of dkv")
+})
+
+it("an error of another realm is the cause of a Failure", async () => {
+  const cause = runInNewContext(`Object.assign(new Error("no file"), { code: "ENOENT" })`)
+  const { seen } = await arrivalsOf(() => new Failure("no", { cause }))
+  for (const error of seen) expect(error.cause).toMatchObject({ message: "no file", code: "ENOENT" })
+})
+
+it.each([
+  ["an error", (text: string) => new Error(text, { cause: refused(text) })],
+  ["a Failure", (text: string) => new Failure(text, { cause: refused(text) })]
+])("%s with a very long message loses only the end of that", async (_, make) => {
+  const { seen } = await arrivalsOf(() => make("output ".repeat(200_000)))
+  for (const { cause, message } of seen) {
+    expect([message.slice(0, 7), message.at(-1), cause.code]).toEqual(["output ", "…", "ECONNREFUSED"])
+  }
 })

@@ -21,6 +21,7 @@ import { current, type Perform } from "./Bridge.ts"
 import * as Caller from "./Caller.ts"
 import * as Subscriptions from "../admin/Subscriptions.ts"
 import * as DurableStream from "../DurableStream.ts"
+import * as Copies from "./checks/Copies.ts"
 import * as DefinitionChecks from "./checks/DefinitionChecks.ts"
 import type { StreamType } from "./Stream.ts"
 import * as OpenTelemetry from "@dkv/shards/base/OpenTelemetry"
@@ -110,6 +111,7 @@ export interface App extends Calls, AsyncDisposable {
 export const check = ({ actors = [], expose = [], workflows = [] }: Program): void => {
   DefinitionLists.check("actors", actors, "layer")
   DefinitionLists.check("workflows", workflows, "layer")
+  for (const list of [actors, workflows]) if (Array.isArray(list)) list.forEach(Copies.check)
   DefinitionLists.check("expose", expose, "effect", "actor", "workflow")
 }
 

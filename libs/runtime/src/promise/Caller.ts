@@ -1,7 +1,7 @@
 /** What an application, a handler and a workflow can all do. Each method takes the definitions of both styles. */
 import { Effect, type Layer, Predicate, Record, Schema } from "effect"
 import type { DurableDeferred, Workflow } from "effect/workflow"
-import * as ActorDefinitions from "../actors/ActorDefinitions.ts"
+import * as Copies from "./checks/Copies.ts"
 import * as Exits from "@dkv/workflows/journal/Exits"
 import { payloadError } from "@dkv/shards/base/errors/PayloadError"
 import type { Services } from "../actors/ActorsService.ts"
@@ -148,7 +148,7 @@ export const methodsOf = (perform: Perform, actor: AnyActor, methods: object, ki
   Record.map(
     methods as Record<string, (payload: unknown, options: unknown) => Any>,
     (method, name) => (payload: unknown, options: unknown) => {
-      const schema = ActorDefinitions.of(actor)!.calls.get(name)!.rpc.payloadSchema
+      const schema = Copies.definitionOf(actor).calls.get(name)!.rpc.payloadSchema
       const check = (value: unknown): Any => accepted(name, schema, value)
       return perform(
         Effect.flatMap(check(payload), (copy) => {

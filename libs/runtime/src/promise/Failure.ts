@@ -1,10 +1,13 @@
 /** A `Failure` as the error of a call, a step or a run. */
-import { type Context, Schema, SchemaTransformation } from "effect"
+import { Schema, SchemaTransformation } from "effect"
 import { decodeDefect } from "@dkv/shards/storage/encoding/Codecs"
+import { isError } from "@dkv/shards/base/Builtins"
+import * as Limits from "@dkv/shards/base/Limits"
+import * as ErrorValues from "@dkv/shards/base/errors/ErrorValues"
+import * as FailureClasses from "@dkv/shards/base/errors/FailureClasses"
 import * as ErrorFields from "@dkv/shards/base/errors/ErrorFields"
 import { Failure } from "@dkv/shards/base/errors/Failure"
 import * as Schemas from "./Schemas.ts"
-import * as MistakeWarnings from "@dkv/shards/base/MistakeWarnings"
 
 export { Failure }
 
@@ -17,6 +20,8 @@ const Stored = Schema.Struct({
   message: Schema.String,
   data: Schemas.any,
   cause: Schema.optionalKey(Schemas.any),
+  /** Callers over HTTP do not get it. */
+  subclass: Schema.optionalKey(Schemas.any),
   code: Code,
   status: Code,
   statusCode: Code
@@ -25,30 +30,22 @@ const Stored = Schema.Struct({
 export const failureSchema: Schema.Codec<Failure, unknown> = Stored.pipe(Schema.decodeTo(
   Schema.instanceOf(Failure),
   SchemaTransformation.transform<Failure, typeof Stored.Type>({
-    decode: ({ cause, data, message, ...codes }) =>
-      ErrorFields.restore(
-        { ...codes, cause: cause instanceof Error ? cause : decodeDefect(cause) },
-        new Failure(message, data)
-      ) as Failure,
+    decode: ({ cause, data, message, subclass, ...codes }) => {
+      const fields = { ...codes, cause: isError(cause) ? cause : decodeDefect(cause) }
+      return FailureClasses.restore(ErrorFields.restore(fields, new Failure(message, data)) as Failure, subclass)
+    },
     encode: (failure) => {
       const { _tag, cause, data, message, name } = failure
-      return {
+      const stored: typeof Stored.Type = {
         _tag,
         ...typeof name === "string" && name !== _tag && { name },
-        message,
+        message: ErrorFields.cut(message, Limits.defectLengthMax),
         data,
-        ...cause instanceof Error && { cause },
+        ...isError(cause) && { cause },
         ...ErrorFields.codesOf(failure)
       }
+      const subclass = FailureClasses.subclassOf(failure, stored, ErrorValues.isStorable)
+      return subclass === undefined ? stored : { ...stored, subclass }
     }
   })
 ))
-
-/** The body gets a plain `Failure` with the stored name, because a replay may run in another process. */
-export const warnOfClass = (error: unknown, type: string, context: Context.Context<never>): void => {
-  if (!(error instanceof Failure) || error.constructor === Failure || error.name !== error._tag) return
-  const { name } = error.constructor
-  const text =
-    `a step of ${type} throws a ${name}, but the body gets a plain Failure: give the class name = "${name}", and compare error.name`
-  MistakeWarnings.report(context, { kind: "nameless-failure", type, text })
-}

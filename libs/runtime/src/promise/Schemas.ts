@@ -90,7 +90,7 @@ const withAdded = (schema: Standard, input: unknown, output: unknown, paths: Rea
 /** The fields that only the output has, and that can be stored. */
 const added = (input: unknown, output: unknown, path: Path = []): Array<Path> => {
   if (input === undefined) {
-    return path.length > 0 && output !== undefined && Result.isSuccess(Result.try(() => ErrorValues.encode(output)))
+    return path.length > 0 && output !== undefined && ErrorValues.isStorable(output)
       ? [path]
       : []
   }

@@ -7,7 +7,7 @@ import * as Task from "@dkv/workflows/body/Task"
 import * as Exits from "@dkv/workflows/journal/Exits"
 import * as Steps from "@dkv/workflows/steps/Steps"
 import * as Bridge from "./Bridge.ts"
-import { type Failure, failureSchema, warnOfClass } from "./Failure.ts"
+import { type Failure, failureSchema } from "./Failure.ts"
 import * as ErrorValues from "@dkv/shards/base/errors/ErrorValues"
 import * as Schemas from "./Schemas.ts"
 import type { Limits } from "../WorkflowSettings.ts"
@@ -115,7 +115,6 @@ const workOf = (owner: Owner, code: Code, isUndo = false): Task.Work => (job) =>
   }
   const end = (exit: Exit.Exit<unknown, Failure>): void => {
     owner.attempts.delete(own)
-    if (Exit.isFailure(exit)) warnOfClass(Cause.squash(exit.cause), owner.name, job.context())
     job.end(endOf(isUndo ? Exit.asVoid(exit) : exit))
   }
   const { context } = Task.of(job.step)
@@ -143,8 +142,13 @@ const endOf = (exit: Exit.Exit<unknown, Failure>): Task.Ended => {
   if (plain?._tag === "Success") return Task.result(Exits.success(plain.success))
   // The schema says which part of a value cannot be stored.
   const encoded = Effect.runSyncExit(Steps.encode(schemas, exit))
-  return Exit.isSuccess(encoded) ? Task.result(encoded.value) : Task.failure(encoded.cause)
+  if (Exit.isSuccess(encoded)) return Task.result(encoded.value)
+  if (Exit.isFailure(exit)) return Task.failure(encoded.cause)
+  return Task.failure(Cause.die(new Task.Mistake(`${Exits.reasonOf(encoded.cause)}. ${plainResult}`)))
 }
+
+const plainResult = "The step has done its work, and a resume repeats that. Return only what the body needs, as in " +
+  "async () => (await pool.query(…)).rows, or nothing, as in async () => { await pool.query(…) }"
 
 /** Most work takes no signal, so it is made on demand. */
 class OwnAttempt implements StepAttempt {

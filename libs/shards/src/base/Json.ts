@@ -1,9 +1,16 @@
 /** Values without a schema as JSON. One that JSON would alter becomes an object with a single tag, such as `{ "$date": … }`. Browsers use it too. */
 // @effect-diagnostics globalDate:off
+import * as Builtins from "./Builtins.ts"
 
 type Path = Array<string | number>
 type EncodeError = (error: Error) => unknown
 type DecodeError = (fields: Record<string, unknown>) => Error
+
+/** JSON and schemas use the call stack for each level. It ends at about 3000 levels. */
+export const depthMax = 1000
+
+/** A refusal names so many levels of its path. */
+const pathLengthMax = 20
 
 /** A value that cannot be stored. */
 export class Refused extends Error {
@@ -22,6 +29,12 @@ export const decode = (json: unknown, decodeError: DecodeError = errorOf): unkno
 
 export const errorOf: DecodeError = (fields) => Object.assign(new Error(), fields)
 
+/** Whether this object of JSON stands for another kind of value. */
+export const isTagged = (json: object): boolean => {
+  const names = Object.keys(json)
+  return names.length === 1 ? tags.has(names[0]!) : "$error" in json
+}
+
 const write = (value: unknown, parents: Array<object>, encodeError?: EncodeError): unknown => {
   if (value === null || typeof value === "string" || typeof value === "boolean") return value
   if (value === undefined) return { $undefined: true }
@@ -30,14 +43,15 @@ const write = (value: unknown, parents: Array<object>, encodeError?: EncodeError
   if (typeof value === "number") return Number.isFinite(value) ? value : { $number: String(value) }
   if (typeof value === "bigint") return { $bigint: String(value) }
   if (typeof value !== "object") throw refusal(`a ${typeof value}`)
-  if (encodeError !== undefined && value instanceof Error) return encodeError(value)
+  if (encodeError !== undefined && Builtins.isError(value)) return encodeError(value)
   if (parents.includes(value)) throw refusal("a circular reference")
+  if (parents.length >= depthMax) throw refusal(`a value with more than ${depthMax} levels`, "use a flat list")
   parents.push(value)
   const json = writeObject(value, (part, name) => {
     try {
       return write(part, parents, encodeError)
     } catch (error) {
-      if (error instanceof Refused) error.path.unshift(name)
+      if (error instanceof Refused && error.path.unshift(name) > pathLengthMax) error.path.pop()
       throw error
     }
   })
@@ -45,22 +59,32 @@ const write = (value: unknown, parents: Array<object>, encodeError?: EncodeError
   return json
 }
 
-const writeObject = (value: object, part: (value: unknown, name: Path[number]) => unknown): unknown => {
-  if (Array.isArray(value)) return Array.from(value, part)
-  if (value instanceof Date) return { $date: value.toJSON() }
-  if (value.constructor === Map) return { $map: Array.from(value as Iterable<unknown>, part) }
-  if (value.constructor === Set) return { $set: Array.from(value as Iterable<unknown>, part) }
-  if (value instanceof Uint8Array) return { $bytes: toBase64(value) }
-  const prototype: unknown = Object.getPrototypeOf(value)
-  if (prototype !== null && Object.getPrototypeOf(prototype) !== null) {
-    throw refusal(`an instance of ${value.constructor.name}`)
-  }
+type Part = (value: unknown, name: Path[number]) => unknown
+
+const writeObject = (value: object, part: Part): unknown => {
+  if (Array.isArray(value) || !Builtins.isPlain(value)) return writeInstance(value, part)
   const fields = Object.entries(value).filter(([, field]) => field !== undefined)
     .map(([name, field]) => [name, part(field, name)] as const)
   return fields.length === 1 && tags.has(fields[0]![0]) ? { $object: fields } : Object.fromEntries(fields)
 }
 
-const refusal = (what: string): Refused => new Refused(`${what} cannot be stored: use plain data in its place`)
+const writeInstance = (value: object, part: Part): unknown => {
+  const kind = Builtins.kindOf(value)
+  if (kind === "Uint8Array") return { $bytes: toBase64(value as Uint8Array) }
+  const added = kind && Builtins.addedFieldOf(value)
+  if (kind === undefined || added !== undefined) {
+    throw refusal(
+      added === undefined ? `an instance of ${value.constructor?.name}` : `the field ${added} of this ${kind}`,
+      Array.isArray(value) ? "use [...list] in its place, and put the fields that you need beside it" : undefined
+    )
+  }
+  if (kind === "Date") return { $date: (value as Date).toJSON() }
+  const elements = Array.from(value as Iterable<unknown>, part)
+  return kind === "Array" ? elements : kind === "Map" ? { $map: elements } : { $set: elements }
+}
+
+const refusal = (what: string, remedy = "use plain data in its place"): Refused =>
+  new Refused(`${what} cannot be stored: ${remedy}`)
 
 const read = (json: unknown, decodeError: DecodeError): unknown => {
   if (Array.isArray(json)) return json.map((part) => read(part, decodeError))

@@ -11,7 +11,6 @@ export type Kind =
   | "failed-match"
   | "crossed-limits"
   | "invalid-label"
-  | "nameless-failure"
   | "missing-field"
   | "timer-after-clear"
 

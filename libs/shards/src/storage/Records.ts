@@ -1,7 +1,8 @@
 /** The values of the keys in `Layout`. All are JSON. */
+import { PayloadError } from "../base/errors/PayloadError.ts"
 import * as Limits from "../base/Limits.ts"
 import { Client } from "@dkv/client"
-import { ClusterError, type Envelope, type Reply } from "effect/cluster"
+import type { Envelope, Reply } from "effect/cluster"
 import type { Name } from "./Layout.ts"
 
 /** The value of `request/`, and of a timer. */
@@ -95,8 +96,8 @@ export const unacknowledged = <A extends Reply.Encoded>(
 export const tooLarge = (
   { envelope: { address, tag } }: Request,
   bytes: number
-): ClusterError.MalformedMessage => {
+): PayloadError => {
   const message = `the message ${tag} for ${address.entityType} has ${bytes} bytes, and the limit is ` +
     `${Limits.recordBytesMax}: store the data elsewhere, and send its name`
-  return Object.assign(new ClusterError.MalformedMessage({ cause: new Error(message) }), { message })
+  return new PayloadError({ message, issues: [{ path: [], message }] })
 }

@@ -1,5 +1,6 @@
 /** An error with its causes, its codes and the inner errors of an `AggregateError`: as JSON, and as one line. */
 import { Cause, Predicate, Result } from "effect"
+import { isError } from "../Builtins.ts"
 import * as ErrorFields from "./ErrorFields.ts"
 import { Failure } from "./Failure.ts"
 import * as Limits from "../Limits.ts"
@@ -12,13 +13,14 @@ import * as ErrorValues from "./ErrorValues.ts"
  * With `keepsFailures`, an inner `Failure` is written as a value, with its data. The defect itself never is: code that passes it on
  * would make it an expected error, which external callers see.
  */
-export const encode = (defect: unknown, keepsFailures = false): unknown => {
+export const encode = (defect: unknown, keepsFailures = false, messageLengthMax: number = Infinity): unknown => {
   const seen = new Set<Error>()
   const write = (error: unknown): unknown => {
-    if (!(error instanceof Error)) return ErrorFields.encodeOther(error)
-    if (seen.has(error) || seen.add(error).size > Limits.innerErrorsMax) return ErrorFields.ownOf(error)
+    if (!isError(error)) return ErrorFields.encodeOther(error, messageLengthMax)
+    const own = ErrorFields.ownOf(error, messageLengthMax)
+    if (seen.has(error) || seen.add(error).size > Limits.innerErrorsMax) return own
     if (keepsFailures && error !== defect && error instanceof Failure) return ErrorValues.encode(error)
-    return { ...ErrorFields.ownOf(error), ...ErrorFields.innerOf(error, write) }
+    return { ...own, ...ErrorFields.innerOf(error, write) }
   }
   return write(defect)
 }

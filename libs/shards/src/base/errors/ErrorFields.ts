@@ -1,5 +1,6 @@
 /** The fields that a stored error keeps, as a defect (`Causes.ts`) and as a value (`ErrorValues.ts`). */
-import { Predicate, Schema } from "effect"
+import { Schema } from "effect"
+import { isError } from "../Builtins.ts"
 import * as Limits from "../Limits.ts"
 
 export type Fields = Readonly<Record<string, unknown>>
@@ -14,16 +15,22 @@ export const codesOf = (error: object): Fields =>
     )
   )
 
-export const ownOf = (error: Error): Fields & { readonly message: string } => ({
+/** The lengths to which the messages of an error are cut, in turn, until it fits. The last one is enough for all its inner errors. */
+export const messageLengths: ReadonlyArray<number> = [Limits.defectLengthMax, Limits.defectLengthMax / 4, 512]
+
+export const cut = (message: string, lengthMax: number): string =>
+  message.length <= lengthMax ? message : `${message.slice(0, lengthMax).toWellFormed()}…`
+
+export const ownOf = (error: Error, lengthMax: number): Fields => ({
   name: error.name,
-  message: typeof error.message === "string" ? error.message : "",
+  message: typeof error.message === "string" ? cut(error.message, lengthMax) : "",
   ...codesOf(error)
 })
 
 /** The cause and the inner errors, as `encode` writes them. */
 export const innerOf = (error: Error, encode: (inner: unknown) => unknown): Fields => {
   const { cause, errors } = error as Error & { readonly errors?: unknown }
-  const hasErrors = Array.isArray(errors) && (error instanceof AggregateError || errors.some(Predicate.isError))
+  const hasErrors = Array.isArray(errors) && (error instanceof AggregateError || errors.some(isError))
   return {
     ...cause !== undefined && { cause: encode(cause) },
     ...hasErrors && { errors: errors.slice(0, Limits.innerErrorsMax).map((one) => encode(one)) }
@@ -33,7 +40,8 @@ export const innerOf = (error: Error, encode: (inner: unknown) => unknown): Fiel
 const encodeDefect = Schema.encodeExit(Schema.toCodecJson(Schema.Defect()))
 
 /** The JSON of a thrown value or a cause that is no `Error`. */
-export const encodeOther = (value: unknown): unknown => {
+export const encodeOther = (value: unknown, lengthMax: number): unknown => {
+  if (typeof value === "string") return cut(value, lengthMax)
   const exit = encodeDefect(value)
   return exit._tag === "Success" ? exit.value : { name: "Error", message: "a value that is no JSON" }
 }

@@ -2,7 +2,7 @@ import { Printing } from "@dkv/protocol/internal"
 import { Data, Formatter, SchemaIssue } from "effect"
 import * as Limits from "../Limits.ts"
 
-/** A payload does not fit its schema, so nothing was sent. With Effect, it is a defect. */
+/** A payload does not fit its schema or is too large, so nothing was sent. With Effect, it is a defect. */
 export class PayloadError extends Data.TaggedError("PayloadError")<{
   readonly message: string
   readonly issues: ReadonlyArray<{ readonly path: ReadonlyArray<string | number>; readonly message: string }>

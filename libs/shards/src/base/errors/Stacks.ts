@@ -1,5 +1,6 @@
 /** The stack of an error, as dkv stores and shows it: from the program's first frame on, and without the frames of dkv and Effect. */
 import { Cause, Effect, Result } from "effect"
+import { isError } from "../Builtins.ts"
 import * as Limits from "../Limits.ts"
 import * as CallSites from "../CallSites.ts"
 import * as SourceMaps from "./SourceMaps.ts"
@@ -13,7 +14,7 @@ export const of = (error: unknown): string | undefined =>
     const chain = new Set<Error>()
     for (
       let one = error;
-      one instanceof Error && !chain.has(one) && chain.size < Limits.stackCausesMax;
+      isError(one) && !chain.has(one) && chain.size < Limits.stackCausesMax;
       one = one.cause
     ) {
       chain.add(one)
@@ -41,7 +42,7 @@ export const forLog = (stack: string | undefined): Cause.Cause<never> => {
 /** A cause for the log, whose defects have such stacks. They are copies, because a reporter of errors may want the originals. */
 export const readable = <E>({ reasons }: Cause.Cause<E>): Cause.Cause<E> =>
   Cause.fromReasons(reasons.map((reason) => {
-    if (reason._tag !== "Die" || !(reason.defect instanceof Error)) return reason
+    if (reason._tag !== "Die" || !isError(reason.defect)) return reason
     const error = reason.defect
     const copy = Result.try(() => {
       const stack = sectionsOf(error).join(causedBy)

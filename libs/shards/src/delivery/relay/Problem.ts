@@ -41,8 +41,10 @@ export const unknown = (why: string): Problem =>
 export const tooLarge = (bytesMax: number): Problem =>
   make("too_large", `the request has more than ${bytesMax} bytes: store the data elsewhere, and send its name`)
 
-/** `error` is the JSON of a declared error. */
-export const failed = (title: string, error: unknown): Problem => {
+/** `declared` is the JSON of a declared error. The fields of a subclass of `Failure` may have secrets, so they are left out. */
+export const failed = (title: string, declared: unknown): Problem => {
+  const { subclass, ...others } = Object(declared) as Record<string, unknown>
+  const error = subclass !== undefined && others._tag === "Failure" ? others : declared
   const { _tag, message } = Object(error) as Record<string, unknown>
   const text = [error, message, _tag].find((one): one is string => typeof one === "string" && one !== "")
   return { code: "failed", message: `${title} has failed${text === undefined ? "" : `: ${text}`}`, error }

@@ -1,6 +1,7 @@
 /** Between the values of the user and JSON. */
 import { Effect, Schema } from "effect"
 import type { Rpc } from "effect/rpc"
+import { isError } from "../../base/Builtins.ts"
 import * as Causes from "../../base/errors/Causes.ts"
 import * as ErrorFields from "../../base/errors/ErrorFields.ts"
 import * as Limits from "../../base/Limits.ts"
@@ -49,20 +50,24 @@ export const payloadOf = (
     )
 }
 
-/** A very long one is cut, so that it can be stored. */
+/** A very long one gets shorter messages, or loses the data of its inner failures. */
 export const encodeDefect = (defect: unknown): unknown => {
-  const whole = Causes.encode(defect, true)
-  if (ErrorFields.fits(whole)) return whole
-  // External callers may see the message, so it must not get the data of a Failure.
-  const json = Causes.encode(defect)
-  return ErrorFields.fits(json)
-    ? json
-    : { name: "Error", message: JSON.stringify(json).slice(0, Limits.defectLengthMax) }
+  let json: unknown
+  for (const keepsFailures of [true, false]) {
+    for (const messageLengthMax of ErrorFields.messageLengths) {
+      json = Causes.encode(defect, keepsFailures, messageLengthMax)
+      if (ErrorFields.fits(json)) return json
+    }
+  }
+  // Only a value that is no error is left to be so long.
+  return isError(defect)
+    ? ErrorFields.ownOf(defect, ErrorFields.messageLengths.at(-1)!)
+    : { name: "Error", message: ErrorFields.cut(JSON.stringify(json), Limits.defectLengthMax) }
 }
 
 /** A caller or an operator then sees where the handler has thrown. */
 export const encodeDefectWithStack = (defect: unknown): unknown =>
-  defect instanceof Error
+  isError(defect)
     ? { ...encodeDefect(defect) as object, stack: Stacks.of(defect) }
     : encodeDefect(defect)
 

@@ -1,0 +1,71 @@
+/** A value comes back as it was, or is refused. */
+import { runInNewContext } from "node:vm"
+import { expect, it } from "vitest"
+import { PayloadError } from "../../src/promise.ts"
+import { Box, flowOf, open } from "./Programs.ts"
+
+const nested = (levels: number): unknown => levels === 0 ? 1 : { inner: nested(levels - 1) }
+
+it("the values of another realm are stored", async () => {
+  const box = (await open({ actors: [Box] })).call(Box, "a")
+  const foreign = runInNewContext("({ all: [new Date(5), new Map([[1, new Set([2])]]), new Uint8Array([3])] })")
+  expect(await box.put(foreign)).toStrictEqual({ all: [new Date(5), new Map([[1, new Set([2])]]), Buffer.from([3])] })
+})
+
+it("a subclass that adds nothing is stored, such as the Date of fake timers", async () => {
+  class ClockDate extends Date {}
+  const date = Object.defineProperty(new ClockDate(5), "constructor", { value: Date })
+  expect(await (await open({ actors: [Box] })).call(Box, "a").put(date)).toStrictEqual(new Date(5))
+})
+
+class Rows extends Array {}
+
+class Zoned extends Date {
+  override getDate(): number {
+    return 1
+  }
+}
+
+class Bits extends Uint8Array {
+  get first(): unknown {
+    return this[0]
+  }
+}
+
+it.each([
+  ["an instance of Rows cannot be stored: use [...list]", Object.defineProperty(new Rows(), "count", { value: 0 })],
+  ["an instance of Zoned cannot", new Zoned(5)],
+  ["an instance of Bits cannot", new Bits(1)],
+  ["the field total of this Array cannot", Object.assign([1], { total: 5 })],
+  ["the field zone of this Date cannot", Object.assign(new Date(5), { zone: "UTC" })],
+  ["the field limit of this Map cannot", Object.assign(new Map(), { limit: 5 })],
+  ["a value with more than 1000 levels cannot", nested(3500)]
+])("%s …", async (message, value) => {
+  await expect((await open({ actors: [Box] })).call(Box, "a").put(value)).rejects.toThrow(message)
+})
+
+it("a value with the most levels passes a step, a replay, a call and a state", async () => {
+  // The state of the box adds two levels.
+  const Flow = flowOf(async (run) => run.call(Box, "a").put(await run.step("make", () => nested(998))))
+  const app = await open({ actors: [Box], workflows: [Flow] })
+  expect(JSON.stringify(await app.execute(Flow, { id: "a" }))).toBe(JSON.stringify(nested(998)))
+  expect((await app.state(Box, "a")).items).toHaveLength(1)
+})
+
+it("a step that returns the result of a query shows the forms that work", async () => {
+  class Result {
+    readonly rows = []
+  }
+  const Flow = flowOf((run) => run.step("save", () => new Result()))
+  await expect((await open({ workflows: [Flow] })).execute(Flow, { id: "a" }))
+    .rejects.toThrow(/an instance of Result cannot be stored.*async \(\) => { await pool.query/s)
+})
+
+it("a payload that is too large is a PayloadError", async () => {
+  const Flow = flowOf(async () => {})
+  const app = await open({ actors: [Box], workflows: [Flow] })
+  const id = "x".repeat(1_100_000)
+  for (const send of [() => app.send(Box, "a").put(id), () => app.start(Flow, { id })]) {
+    await expect(send()).rejects.toBeInstanceOf(PayloadError)
+  }
+})
