@@ -100,10 +100,29 @@ test("a runner keeps the fields of a state that it does not know", () =>
     const { run } = yield* process(
       User.toLayer((self) => ({ Visit: () => self.set({ visits: self.state.visits + 1 }) }))
     )
-    const stored = (visits: number, at?: number) => JSON.stringify({ version: 1, state: { visits, stars: 5 }, at })
+    const stored = (visits: number, at?: number) =>
+      JSON.stringify({ version: 1, state: { visits, stars: 5 }, fields: { visits: 0 }, at })
     yield* client.put("actors/state/User/ann", stored(1))
     yield* run(Effect.replicateEffect(User.call("ann").Visit(), 2))
     assert.deepStrictEqual(yield* client.getString("actors/state/User/ann"), Option.some(stored(3, 0)))
+  }))
+
+test("a state gets a new field of initial that its schema requires", () =>
+  Effect.gen(function*() {
+    const { client, process } = yield* Observed.make
+    const Card = Actor.make("Card", {
+      state: Schema.Struct({ spent: Schema.Int, limit: Schema.Int }),
+      initial: { spent: 0, limit: 500 },
+      calls: [Rpc.make("Left", { success: Schema.Int })]
+    })
+    const { run } = yield* process(
+      Card.toLayer((self) => ({ Left: () => Effect.sync(() => self.state.limit - self.state.spent) }))
+    )
+    yield* client.put(
+      "actors/state/Card/ann",
+      JSON.stringify({ version: 1, state: { spent: 7 }, fields: { spent: 0 } })
+    )
+    assert.strictEqual(yield* run(Card.call("ann").Left()), 493)
   }))
 
 it.each([

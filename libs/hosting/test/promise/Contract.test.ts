@@ -133,25 +133,6 @@ it.each([[["ab", "ba"], 1], [["ab", "ab", "bc"], 0]])(
   }
 )
 
-it("a field that a stored state lacks is named when it becomes NaN", async () => {
-  const First = actor("Member", {
-    initial: { score: { visits: 0 } },
-    calls: { visit: (self) => ++self.state.score.visits }
-  })
-  const Second = actor("Member", {
-    initial: { score: { visits: 0, points: 0 } },
-    calls: { visit: (self) => ++self.state.score.visits, earn: (self) => self.state.score.points += 10 }
-  })
-  const app = await open({ actors: [First], strict: false })
-  await app.call(First, "ann").visit()
-  await app.deploy({ actors: [Second] })
-  await app.call(Second, "ann").visit()
-  await app.call(Second, "bob").earn()
-  expect(warnings).toEqual([])
-  await app.call(Second, "ann").earn()
-  expect(warnings).toEqual([expect.stringContaining(`"ann" stores NaN in score.points`)])
-})
-
 it.each([[false, 1], [true, 0]])("a clear with cancel = %s names %i timers", async (cancels, count) => {
   const Account = actor("Account", {
     initial: 0,

@@ -14,7 +14,7 @@ import * as Changes from "@dkv/shards/storage/Changes"
 import type { Instant } from "@dkv/shards/base/time/Dates"
 import { asOneValue } from "@dkv/shards/base/time/Durations"
 import { refuseArgument } from "@dkv/shards/base/OptionChecks"
-import * as MistakeWarnings from "@dkv/shards/base/MistakeWarnings"
+import { removals } from "@dkv/shards/storage/encoding/State"
 
 /** The basic part of an `ActorSelf`. Programs implement it in mocks, so it gets no further members. */
 export interface Self<State> extends Omit<Caller.Caller, "execute" | "state"> {
@@ -88,6 +88,8 @@ class Turn implements ActorSelf<unknown> {
   readonly #type: Type
   readonly #own: Own
   readonly #bridge: Bridge.Bridge
+  /** The state that the handler has got. */
+  readonly #given: unknown
   #before: unknown
   #isCleared = false
 
@@ -97,7 +99,7 @@ class Turn implements ActorSelf<unknown> {
     this.#own = own
     this.#bridge = bridge
     this.id = own.id
-    this.state = ErrorValues.decode(this.#before = ErrorValues.encode(own.state))
+    this.state = this.#given = ErrorValues.decode(this.#before = ErrorValues.encode(own.state))
     this.send = caller.send
     this.start = caller.start
     this.emit = caller.emit
@@ -151,32 +153,22 @@ class Turn implements ActorSelf<unknown> {
     return Effect.flatMap(Exits.codecOf(Schemas.any).encode(this.state), (after) => {
       const text = JSON.stringify(after)
       const isChanged = text !== JSON.stringify(this.#before)
-      if (isChanged && text.includes("NaN")) this.#warnOfNaN()
       return Effect.andThen(
         this.#isCleared ? this.#own.clear : Effect.void,
-        isChanged ? this.#own.set(ErrorValues.decode(after)) : Effect.void
+        isChanged ? this.#set(ErrorValues.decode(after)) : Effect.void
       )
     })
   }
 
-  #warnOfNaN(): void {
-    const { effect: { name: type }, initial } = this.#type
-    const path = missingNumber(ErrorValues.decode(initial), ErrorValues.decode(this.#before), this.state)?.join(".")
-    if (path === undefined) return
-    const text =
-      `the actor ${type} "${this.id}" stores NaN in ${path}, because its stored state has lacked that field. ` +
-      "initial counts only for new actors: give the field a default in the schema state, or add it in migrate"
-    MistakeWarnings.report(this.#bridge.context(), { kind: "missing-field", type, text })
+  /** `self.state = { count }` may only lack a field of another release. `delete self.state.note` has named it. */
+  #set(next: unknown): Effect.Effect<void> {
+    const { state } = this
+    if (Predicate.isObject(next) && Predicate.isObject(state) && Predicate.isObject(this.#before)) {
+      const isRemoved = (name: string): boolean =>
+        !Object.hasOwn(next, name) && (Object(this.#given)[name] === undefined || Object.hasOwn(state, name))
+      const names = Object.keys(this.#before).filter(isRemoved)
+      if (names.length > 0) removals.set(next, names)
+    }
+    return this.#own.set(next)
   }
-}
-
-/** The path of a field of `initial` that was missing `before`, and is NaN `after`. */
-const missingNumber = (initial: unknown, before: unknown, after: unknown): Array<string> | undefined => {
-  if (before === undefined && Number.isNaN(after)) return []
-  if (!Predicate.isObject(initial) || !Predicate.isObject(before) || !Predicate.isObject(after)) return undefined
-  for (const name of Object.keys(initial)) {
-    const path = missingNumber(initial[name], before[name], after[name])
-    if (path !== undefined) return [name, ...path]
-  }
-  return undefined
 }

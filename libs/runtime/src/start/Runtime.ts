@@ -47,6 +47,7 @@ import * as Reserve from "@dkv/shards/storage/space/Reserve"
 import * as Sender from "@dkv/shards/delivery/outbox/Sender"
 import { Actors, type Parts, type Services } from "../actors/ActorsService.ts"
 import * as Commits from "@dkv/shards/storage/Commits"
+import * as FirstFields from "@dkv/shards/storage/encoding/FirstFields"
 import * as Layout from "@dkv/shards/storage/Layout"
 import { withRank } from "@dkv/shards/storage/space/Overdraft"
 import { ranks } from "@dkv/shards/storage/space/Thresholds"
@@ -193,6 +194,7 @@ export const make = Effect.fnUntraced(function*(
     })
   }
   const router = yield* Router.make(sender, yield* connector(options, transport, secret, calls))
+  const firstFields = yield* starting(FirstFields.load(sender.store))
   const around = yield* Effect.context()
   const contextFor = (services: Context.Context<never>): Context.Context<never> =>
     Context.mergeAll(around, below, services).pipe(
@@ -204,6 +206,7 @@ export const make = Effect.fnUntraced(function*(
   const register: Parts["register"] = Effect.fnUntraced(function*(behaviour) {
     if (options.runner === undefined) return
     const { name } = behaviour
+    yield* firstFields.note(name, yield* behaviour.state.fields)
     const code = { ...behaviour, context: contextFor(behaviour.context) }
     yield* Registrar.register({
       title: `the actor ${name}`,
@@ -244,6 +247,7 @@ export const make = Effect.fnUntraced(function*(
   return shared.pipe(
     Context.add(WorkflowEngine.WorkflowEngine, engine),
     Context.add(Sharding.Sharding, sharding),
+    Context.add(FirstFields.Current, firstFields),
     Context.add(Actors, {
       store,
       commits,

@@ -11,7 +11,6 @@ export type Kind =
   | "failed-match"
   | "crossed-limits"
   | "invalid-label"
-  | "missing-field"
   | "timer-after-clear"
 
 export interface Breach {

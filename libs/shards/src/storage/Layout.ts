@@ -40,6 +40,7 @@ export class Layout {
   readonly unreachable: string
   readonly shards: string
   readonly states: string
+  readonly firstFields: string
   readonly exposed: string
   readonly runs: string
   readonly runsAreListed: string
@@ -65,6 +66,7 @@ export class Layout {
     this.unreachable = `${prefix}unreachable/`
     this.shards = `${prefix}shard/`
     this.states = `${prefix}state/`
+    this.firstFields = `${prefix}fields/`
     this.exposed = `${prefix}exposed/`
     this.runs = `${prefix}run/`
     this.runsAreListed = `${prefix}runs-are-listed`

@@ -4,14 +4,18 @@ import { Effect, Option, Predicate } from "effect"
 import type { Schema } from "effect"
 import * as Limits from "../../base/Limits.ts"
 import * as Warnings from "../../base/Warnings.ts"
+import * as FirstFields from "./FirstFields.ts"
 import { isHashed } from "../Layout.ts"
 import { Blocked } from "./Blocked.ts"
 import * as Codecs from "./Codecs.ts"
+import * as InitialFields from "./InitialFields.ts"
 import * as UnknownFields from "./UnknownFields.ts"
 
 export interface Stored {
   readonly version: number
   readonly state: unknown
+  /** Those of `initial`. Layouts 1 to 4 lack it, and so does a state that is no object. */
+  readonly fields?: InitialFields.Fields | undefined
   /** Only if the key has a hash in its place. */
   readonly id?: string | undefined
   /** The time of its change, for operators. */
@@ -27,15 +31,34 @@ export interface Definition<A> {
 
 export interface Opened<A> {
   readonly state: A
-  /** Present if the stored state has fields that the schema lacks. */
-  readonly unknown: UnknownFields.Versions | undefined
+  /** Present if the stored state has fields that this program does not know. */
+  readonly unknown: Unknown | undefined
 }
+
+interface Unknown {
+  /** For those that the schema lacks. */
+  readonly versions: UnknownFields.Versions | undefined
+  /** For those that `initial` lacks. */
+  readonly others: Required<Pick<Stored, "fields" | "state">> | undefined
+}
+
+/** The `initial` of a definition. */
+interface Initial {
+  readonly json: unknown
+  readonly fields: InitialFields.Fields
+  readonly fieldsText: string
+}
+
+/** By a state that a handler has set: the fields that it has removed by their names, as with `delete`. */
+export const removals: WeakMap<object, ReadonlyArray<string>> = new WeakMap()
 
 export interface State<A> {
   /** The `initial` of the definition. */
   readonly given: A
   /** A new copy each time. */
   readonly initial: Effect.Effect<A>
+  /** Those of `initial`. */
+  readonly fields: Effect.Effect<InitialFields.Fields>
   /** A copy of a state that is the `initial` of the definition, or has an object of it as a field. Any other is returned as it is. */
   readonly unshared: (state: A) => A
   /** For a reader. A state that cannot be read is a defect. */
@@ -63,10 +86,43 @@ export const make = <A>(name: string, definition: Definition<A>): State<A> => {
     Effect.catchDefect(() => Effect.sync(() => copyOf(definition.initial)))
   )
 
+  let described: Effect.Effect<Initial> | undefined
+  const own: Effect.Effect<Initial> = Effect.suspend(() =>
+    described ?? Effect.flatMap(Effect.exit(codec.encode(definition.initial)), (exit) => {
+      const json = exit._tag === "Success" ? exit.value : undefined
+      const fields = InitialFields.of(json)
+      return described = Effect.succeed({ json, fields, fieldsText: JSON.stringify(fields) })
+    })
+  )
+
+  /** Gives the new fields of `initial` to a stored state, which is changed in place. */
+  const complete = Effect.fnUntraced(function*(stored: Stored): Effect.fn.Return<Stored, Blocked> {
+    const { fields: ownFields, json } = yield* own
+    const fields = stored.fields ?? (yield* FirstFields.Current)?.of(name) ?? ownFields
+    const added = InitialFields.open(json, fields, stored.state)
+    // The result of `migrate` is the whole state.
+    if (stored.version !== version) return stored
+    for (const { owner, path, value } of added) owner[path.at(-1)!] = structuredClone(value)
+    for (const { gone, owner, path, value } of added) {
+      delete owner[path.at(-1)!]
+      if (yield* hasDefault(stored.state, path)) continue
+      if (gone !== undefined) return yield* blocked(mayBeRenamed(gone, path.at(-1)!))
+      owner[path.at(-1)!] = structuredClone(value)
+    }
+    return { ...stored, fields }
+  })
+
+  /** A default of the schema is meant for stored states, so it comes before `initial`. */
+  const hasDefault = (state: unknown, path: ReadonlyArray<string>): Effect.Effect<boolean> =>
+    Effect.matchCause(Effect.flatMap(codec.decode(state), codec.encode), {
+      onSuccess: (json) => path.reduce((part, field) => Object(part)[field], json) !== undefined,
+      onFailure: () => false
+    })
+
   const parse = (text: string): Effect.Effect<Stored, Blocked> => {
     const stored = Option.getOrUndefined(parseJson(text)) as Stored | null | undefined
     return typeof stored?.version === "number"
-      ? Effect.succeed(stored)
+      ? complete(stored)
       : Effect.fail(blocked("was not written by an actor: repair or delete its key"))
   }
 
@@ -90,29 +146,48 @@ export const make = <A>(name: string, definition: Definition<A>): State<A> => {
     const stored = yield* parse(text)
     const state = yield* read(stored)
     if (stored.version !== version || typeof stored.state !== "object") return { state, unknown: undefined }
-    return { state, unknown: UnknownFields.find(stored.state, yield* codec.encode(state)) }
+    const versions = UnknownFields.find(stored.state, yield* codec.encode(state))
+    return { state, unknown: unknownOf(versions, (yield* own).fields, stored.fields!, stored.state) }
   })
 
-  const encode: State<A>["encode"] = (id, { state, unknown }) =>
-    Effect.flatMap(codec.encode(state), (known) => Effect.clockWith((clock) => {
+  const encode: State<A>["encode"] = (id, opened) =>
+    Effect.flatMap(
+      own,
+      (initial) => Effect.flatMap(codec.encode(opened.state), (known) => write(id, opened, initial, known))
+    )
+
+  const write = (
+    id: string,
+    { state, unknown }: Opened<A>,
+    initial: Initial,
+    known: unknown
+  ): ReturnType<typeof encode> =>
+    Effect.clockWith((clock) => {
       let warning = Effect.void
       const onLoss = (): void =>
         void (warning = Warnings.warn(`${name} drops fields`, `${name} ${JSON.stringify(id)} ${dropsFields}`))
-      const whole = unknown === undefined ? known : UnknownFields.restore(unknown, known, onLoss)
+      const { others, versions } = unknown ?? {}
+      const whole = versions === undefined ? known : UnknownFields.restore(versions, known, onLoss)
+      const fields = others === undefined
+        ? initial.fields
+        : InitialFields.after(initial.fields, others.fields!, others.state, whole, removals.get(state as object))
+      const fieldsText = fields === initial.fields ? initial.fieldsText : JSON.stringify(fields)
       const text = JSON.stringify({ version, state: whole, id: isHashed(id) ? id : undefined } satisfies Stored)
-      const bytes = Buffer.byteLength(text)
-      return bytes > Limits.recordBytesMax
-        ? Effect.die(
+      // The time and the names of `initial` do not count for the limit. Kept values do.
+      const bytes = Buffer.byteLength(text) + fieldsText.length - initial.fieldsText.length
+      if (bytes > Limits.recordBytesMax) {
+        return Effect.die(
           new Error(
             `the state of this ${name} has ${bytes} bytes, and the limit is ${Limits.recordBytesMax}: divide it among actors`
           )
         )
-        : Effect.as(warning, {
-          // The time does not count for the limit.
-          text: `${text.slice(0, -1)},"at":${Math.floor(clock.currentTimeMillisUnsafe())}}`,
-          unknown: unknown && UnknownFields.find(whole, known)
-        })
-    }))
+      }
+      const names = Predicate.isObject(whole) ? `,"fields":${fieldsText}` : ""
+      return Effect.as(warning, {
+        text: `${text.slice(0, -1)}${names},"at":${Math.floor(clock.currentTimeMillisUnsafe())}}`,
+        unknown: unknown && unknownOf(versions && UnknownFields.find(whole, known), initial.fields, fields, whole)
+      })
+    })
 
   const fields = Object.entries(definition.initial ?? {}).filter(([, value]) =>
     typeof value === "object" && value !== null
@@ -125,12 +200,27 @@ export const make = <A>(name: string, definition: Definition<A>): State<A> => {
     given: definition.initial,
     unshared: (state) => isShared(state) ? copyOf(state) : state,
     initial,
+    fields: Effect.map(own, ({ fields }) => fields),
     open,
     encode,
     decode: (stored) =>
       stored === undefined ? initial : Effect.orDie(Effect.flatMap(parse(Client.text(stored.value)), read))
   }
 }
+
+const unknownOf = (
+  versions: Unknown["versions"],
+  own: InitialFields.Fields,
+  fields: InitialFields.Fields,
+  state: unknown
+): Unknown | undefined => {
+  const others = fields !== own && InitialFields.hasOthers(own, fields) ? structuredClone({ fields, state }) : undefined
+  return versions === undefined && others === undefined ? undefined : { versions, others }
+}
+
+const mayBeRenamed = (gone: string, added: string): string =>
+  `has the field ${gone}, which initial now lacks, and lacks its new field ${added}. That may be a rename: ` +
+  `raise version and give the actor a function migrate, or keep ${gone} in initial`
 
 const dropsFields =
   "drops fields that this program does not know, because an element of a list has changed or was replaced, " +

@@ -74,7 +74,7 @@ const fieldOf = (object: Record<string, unknown>, name: string): unknown =>
 
 const hasId = (value: unknown): value is Record<string, unknown> => isObject(value) && value.id !== undefined
 
-const identityOf = ({ _tag, id }: Record<string, unknown>): string => JSON.stringify([_tag, id])
+export const identityOf = ({ _tag, id }: Record<string, unknown>): string => JSON.stringify([_tag, id])
 
 /** The order of fields does not count. */
 const contentOf = (element: unknown): string | undefined =>

@@ -48,6 +48,7 @@ const addedLater: ReadonlyArray<string> = [
   "Format.Head.unreached",
   "Format.Row.digest",
   "Format.Row.entries",
+  "State.Stored.fields",
   "dkv/Stray/",
   "dkv/seed"
 ]

@@ -29,6 +29,7 @@ const keys: {
   unreachable: ["unreachable/"],
   shards: ["shard/"],
   states: ["state/"],
+  firstFields: ["fields/"],
   exposed: ["exposed/"],
   runs: ["run/"],
   runsAreListed: ["runs-are-listed"],
