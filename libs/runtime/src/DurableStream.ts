@@ -19,13 +19,15 @@ import { Actors } from "./actors/ActorsService.ts"
 import type { AdminError } from "./admin/AdminError.ts"
 import * as Subscriptions from "./admin/Subscriptions.ts"
 import * as Limits from "@dkv/shards/base/Limits"
-import type { Entry, ReadOptions } from "@dkv/shards/streams/Reader"
+import type { Entry, ReadOptions as Positions } from "@dkv/shards/streams/Reader"
 import { codecOf } from "@dkv/workflows/journal/Exits"
 import * as Appends from "@dkv/workflows/steps/Appends"
 import * as OptionChecks from "@dkv/shards/base/OptionChecks"
 import * as ValueText from "@dkv/shards/base/ValueText"
 
-export type { Entry, ReadOptions }
+export type { Entry }
+
+export interface ReadOptions extends Positions, Subscriptions.AllAttempts {}
 
 export interface DurableStream<Value extends Schema.Top = Schema.Top> {
   readonly name: string

@@ -68,7 +68,10 @@ it("a reader tells a failed attempt from the next, and a replay appends nothing"
   })
   const app = await open({ workflows: [Flow], workflowCacheBytes: 0 })
   await app.start(Flow, one)
-  const [entries] = await Promise.all([Array.fromAsync(app.read(Flow, "one", Lines)), app.execute(Flow, one)])
+  const [entries] = await Promise.all([
+    Array.fromAsync(app.read(Flow, "one", Lines, { allAttempts: true })),
+    app.execute(Flow, one)
+  ])
   const grouped = (field: "step" | "attempt") =>
     [...Map.groupBy(entries, (entry) => entry[field]).values()].map((all) => all.map(({ value }) => value).join())
   expect(grouped("attempt")).toEqual(["question,end", "a1,b1", "a2,b2"])
@@ -157,17 +160,61 @@ it("read says what it needs if it gets a name in place of a definition", async (
   }
 })
 
-it("a start entry shows a retry that appends nothing else", async () => {
+it("a reader that begins after a retry skips the failed attempts, and no other step", async () => {
+  const Flow = flowOf(async (run) => {
+    await run.append(Lines, "question")
+    await Promise.all([
+      run.step("ask", async ({ append, attempt }) => {
+        await append(Lines, `answer ${attempt}`)
+        if (attempt < 3) throw new Error("cut")
+      }, { retry: { delay: "1 hour" } }),
+      run.step("other", ({ append }) => append(Lines, "other"))
+    ])
+  })
+  const app = await open({ workflows: [Flow] })
+  await app.execute(Flow, one)
+  const entries = await Array.fromAsync(app.read(Flow, "one", Lines))
+  expect(entries.map(({ missed, value }) => missed ?? value)).toEqual(["question", "other", "answer 3"])
+  expect(await valuesOf(app.read(Flow, "one", Lines, { after: entries[0]!.position }))).toEqual(["other", "answer 3"])
+})
+
+it("a retry that appends nothing replaces the failed attempt too, and server-sent events end", async () => {
   const Flow = flowOf((run) =>
     run.step("ask", async ({ append, attempt }) => {
-      await append(Lines, "")
       if (attempt > 1) return
       await append(Lines, "half")
       throw new Error("no answer")
     })
   )
-  const app = await open({ workflows: [Flow] })
+  const app = await open({ workflows: [Flow], expose: [{ workflow: Flow, streams: [Lines] }] })
   await app.execute(Flow, one)
-  const entries = await Array.fromAsync(app.read(Flow, "one", Lines))
-  expect(entries.filter(({ attempt }) => attempt === entries.at(-1)!.attempt)).toMatchObject([{ value: "" }])
+  expect(await valuesOf(app.read(Flow, "one", Lines))).toEqual([])
+  const headers = { "last-event-id": "0-0" }
+  expect((await app.fetch(new Request("http://localhost/stream/Flow/one/Lines", { headers }))).status).toBe(204)
+})
+
+it("an attempt that a deploy has cut off is skipped", async () => {
+  const releaseOf = (text: string, end: Promise<void>) =>
+    flowOf((run) => run.step("ask", ({ append }) => append(Lines, text).then(() => end)))
+  const [Old, New] = [releaseOf("half", new Promise(() => {})), releaseOf("whole", Promise.resolve())]
+  const app = await open({ workflows: [Old], patience: 50 })
+  await app.start(Old, one)
+  for await (const _ of app.read(Old, "one", Lines)) break
+  await app.deploy({ workflows: [New] })
+  await app.execute(New, one)
+  expect(await valuesOf(app.read(New, "one", Lines))).toEqual(["whole"])
+})
+
+it("the retries of a capped stream go with their entries", async () => {
+  const { keys, layer } = keysOf()
+  const Flow = flowOf((run) =>
+    run.step("count", async ({ append, attempt }) => {
+      await append(Recent, attempt)
+      if (attempt < 20) throw new Error("cut")
+    })
+  )
+  const app = await open({ workflows: [Flow], layer })
+  await app.execute(Flow, one)
+  expect(await valuesOf(app.read(Flow, "one", Recent))).toEqual([20])
+  expect(await keys("stream/")).toHaveLength(5)
 })

@@ -32,7 +32,7 @@ export const list = Effect.fnUntraced(
   }
 )
 
-/** It does not wait for entries. Its size has the limits of a list. */
+/** It has all attempts, and does not wait for entries. Its size has the limits of a list. */
 export const page = Effect.fnUntraced(
   function*(
     store: Store,
@@ -41,7 +41,7 @@ export const page = Effect.fnUntraced(
   ): Effect.fn.Return<Page, Failure, Scope.Scope> {
     yield* Pages.checkLimit(limit)
     const source = { store, follow: yield* SharedWatches.make(store) }
-    const { entries, position } = yield* Subscriptions.stream(source, { ...wanted, follow: false })
+    const { entries, position } = yield* Subscriptions.stream(source, { ...wanted, follow: false, allAttempts: true })
     let length = 0
     let hasMore = false
     const items = yield* Stream.runCollect(Stream.takeWhile(entries, (entry, at) => {

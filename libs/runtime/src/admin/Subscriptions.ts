@@ -72,7 +72,12 @@ export const progress = Effect.fnUntraced(
   }
 )
 
-export interface Wanted extends ReadOptions, Pick<RunQueries.Lookup, "by"> {
+export interface AllAttempts {
+  /** With true, it also gets the entries of attempts that were retried before it began. Default false. */
+  readonly allAttempts?: boolean | undefined
+}
+
+export interface Wanted extends ReadOptions, AllAttempts, Pick<RunQueries.Lookup, "by"> {
   readonly kind: "actor" | "workflow"
   readonly type: string
   /** The id of the actor, or the key of the run. */
@@ -102,6 +107,11 @@ export const stream = Effect.fnUntraced(
     const readIndex = Effect.map(client.get(indexKeyOf(layout, owner)), Option.getOrUndefined)
     const reader = new Reader(store, owner, name, yield* readIndex, wanted)
     yield* reader.check()
+    if (wanted.allAttempts !== true) yield* reader.skipFailedAttempts()
+    const { position } = reader
+    // Only a read shows whether any entry is left.
+    let first: Array<Entry> = []
+    while (reader.maySkip && first.length === 0) first = yield* reader.read()
     let isFinal = !follow || run?.result?._tag === "Complete"
     let mayHaveEnded = false
     const news: Array<Effect.Effect<unknown, ClientError>> = []
@@ -138,17 +148,18 @@ export const stream = Effect.fnUntraced(
         else if (isFinal) return yield* Cause.done()
         else yield* mayHaveEnded ? untilAnswered(lookAtRun) : Effect.raceAllFirst(news)
       }
+      const before = reader.position
       const entries = yield* untilAnswered(reader.read())
-      if (entries.length > 0 || !isFinal) return entries
+      if (entries.length > 0 || reader.position !== before || !isFinal) return entries
       return yield* AdminError.of(
         "NotFound",
         `the rest of the stream ${name} of ${type} "${id}" was removed while it was read`
       )
     })
     return {
-      position: reader.position,
-      isOver: isFinal && !reader.isBehind,
-      entries: Stream.flattenIterable(Stream.fromEffectRepeat(next))
+      position,
+      isOver: isFinal && !reader.isBehind && first.length === 0,
+      entries: Stream.concat(Stream.fromArray(first), Stream.flattenIterable(Stream.fromEffectRepeat(next)))
     }
   }
 )

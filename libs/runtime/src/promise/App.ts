@@ -164,7 +164,7 @@ const notExposable = (field: "actor" | "workflow"): ActorsError =>
       "For a definition that is written with Effect, add Actors.expose([…]) to layer"
   })
 
-const checkReading = DefinitionChecks.known("after", "last", "follow")
+const checkReading = DefinitionChecks.known("after", "last", "follow", "allAttempts")
 
 type Readable = Actor.Actor<Schema.Never, never> & Actor.Listing<Schema.Never>
 

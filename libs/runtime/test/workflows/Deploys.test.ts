@@ -163,7 +163,9 @@ test("a step keeps its id in a stream if its former name is removed between two 
     })))
   yield* Effect.all([flows.deploy(ask(Effect.die("away"), "query")), flows.start(), Effect.sleep(1000)])
   yield* Effect.andThen(flows.deploy(ask(Effect.void)), flows.outcome())
-  const [first, second] = yield* flows.run(Stream.runCollect(DurableStream.read(Flow, "one", Tokens)))
+  const [first, second] = yield* flows.run(
+    Stream.runCollect(DurableStream.read(Flow, "one", Tokens, { allAttempts: true }))
+  )
   assert.strictEqual(first!.step, second!.step)
   assert.notStrictEqual(first!.attempt, second!.attempt)
 })

@@ -16,6 +16,8 @@ export interface Span {
   readonly name: string
   readonly first: number
   readonly last: number
+  /** The number in the key of its newest retry. */
+  readonly retriedAt?: number | undefined
 }
 
 /** Its key has the number of its last entry. */
@@ -26,6 +28,12 @@ export interface Chunk {
   readonly attempt?: number | undefined
   /** The positions of its entries have its revision. A restore uses their numbers again, but never a revision. */
   readonly isDated?: true
+}
+
+/** A step has begun again after it had appended. Its entries up to `last` belong to attempts that do not count. */
+export interface Retry {
+  readonly step: string
+  readonly last: number
 }
 
 /** A restore takes the store beyond this revision. Below it, no number was used twice. */
@@ -51,6 +59,10 @@ export const rangeOf = (layout: Layout, { entityType }: Entity, id: string): Rec
 
 export const chunkKeyOf = (layout: Layout, owner: Entity, id: string, name: string, last: number): string =>
   `${rangeOf(layout, owner, id).from}${part(name)}/${timePart(last)}`
+
+/** The keys of retries begin with this. They lie beside the chunks, because no part of a key ends with `%`. */
+export const retryKeyOf = (layout: Layout, owner: Entity, id: string, name: string, last: number): string =>
+  `${rangeOf(layout, owner, id).from}${part(name)}%/${timePart(last)}/`
 
 export interface Kept {
   readonly name: string

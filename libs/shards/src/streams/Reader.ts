@@ -60,6 +60,10 @@ export class Reader {
   private span: Format.Span
   /** That of the index. */
   private revision = 0
+  /** By step, its last retry before the reader began. */
+  private readonly retries = new Map<string, Format.Retry & { readonly revision: number }>()
+  /** Those that `keep` has removed since the last entry that it has returned. */
+  private missed = 0
 
   constructor(
     store: Store,
@@ -91,6 +95,22 @@ export class Reader {
     return this.number < this.span.last
   }
 
+  /** From now on, it skips the attempts that a retry has replaced by now. */
+  skipFailedAttempts(): Effect.Effect<void, ClientError> {
+    const { id, name, number, owner, span: { retriedAt = 0 }, store: { client, layout } } = this
+    if (retriedAt <= number) return Effect.void
+    const keyOf = (last: number): string => Format.retryKeyOf(layout, owner, id, name, last)
+    return Stream.runForEach(client.stream({ from: keyOf(number + 1), to: keyOf(retriedAt + 1) }), (stored) => {
+      const retry = Records.decode<Format.Retry>(stored)
+      return Effect.sync(() => this.retries.set(retry.step, { ...retry, revision: stored.modRevision }))
+    })
+  }
+
+  /** Whether it may skip entries that it has not read yet. */
+  get maySkip(): boolean {
+    return this.retries.size > 0 && this.isBehind
+  }
+
   /** Whether this index is a version of the one that it has. */
   knows(stored: Client.KeyValue): boolean {
     return Format.indexIn(stored)!.id === this.id
@@ -108,7 +128,7 @@ export class Reader {
     if (!this.isBehind && this.revision >= Format.restoredRevisionMin && this.isNewer(stored)) this.isInDoubt = true
   }
 
-  /** The next entries. There are none if they were removed meanwhile. An interrupt loses nothing. */
+  /** The next entries. There are none if it skips them, or if they were removed meanwhile. An interrupt loses nothing. */
   read(): Effect.Effect<Array<Entry>, ClientError> {
     const { number, revision, span, store: { client } } = this
     const first = Math.max(number + 1, span.first)
@@ -178,10 +198,15 @@ export class Reader {
     const origin = step === undefined ? undefined : { step, attempt: `${this.id}-${attempt}` }
     this.writtenAt = stored.modRevision
     this.isDated = isDated === true
-    return values.slice(-(last - first + 1)).map((value, at, all) => {
-      const missed = last - all.length + at - this.number
-      this.number += missed + 1
-      return { position: this.position, value, ...origin, ...missed > 0 && { missed } }
+    const retry = step === undefined ? undefined : this.retries.get(step)
+    // After a restore, a newer chunk may have an older number.
+    const isSkipped = retry !== undefined && last <= retry.last && stored.modRevision <= retry.revision
+    return values.slice(-(last - first + 1)).flatMap((value, at, all) => {
+      const gap = last - all.length + at - this.number
+      const missed = this.missed + gap
+      this.number += gap + 1
+      this.missed = isSkipped ? missed : 0
+      return isSkipped ? [] : [{ position: this.position, value, ...origin, ...missed > 0 && { missed } }]
     })
   }
 }

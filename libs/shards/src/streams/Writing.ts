@@ -3,7 +3,7 @@ import { Effect, Option } from "effect"
 import * as Limits from "../base/Limits.ts"
 import type { Sender } from "../delivery/outbox/Sender.ts"
 import type { Appended, Changes } from "../storage/Changes.ts"
-import type { Entity } from "../storage/Layout.ts"
+import { type Entity, part } from "../storage/Layout.ts"
 import * as DeferredDeletes from "../storage/DeferredDeletes.ts"
 import * as Records from "../storage/Records.ts"
 import * as Format from "./Format.ts"
@@ -13,6 +13,8 @@ export interface Source {
   readonly step: string
   /** By stream, the number of its first entry. */
   readonly firsts: Map<string, number>
+  /** It has no entries yet, and replaces the earlier attempts of its step. */
+  readonly isRetry?: true
 }
 
 /** Why an owner with these streams cannot take this entry, if it cannot. */
@@ -52,9 +54,28 @@ export const append = (
     }
     const first = Math.max(old.first, last - all.at(-1)!.keep + 1)
     if (first > old.first) discard(sender, changes, { from: keyOf(old.first), to: keyOf(first) }, first - old.first)
-    spans.set(name, { name, first, last })
+    if (first > old.first && (old.retriedAt ?? 0) >= old.first) {
+      const [from, to] = [old.first, first].map((at) => Format.retryKeyOf(sender.store.layout, owner, id, name, at))
+      discard(sender, changes, { from: from!, to: to! }, first - old.first)
+    }
+    spans.set(name, { ...old, first, last })
   }
   return { id, streams: [...spans.values()] }
+}
+
+/** Lets later readers skip all that a step has appended so far. Returns the new index, which the caller writes in the same commit. */
+export const retry = (
+  { store: { layout } }: Sender,
+  changes: Changes,
+  owner: Entity,
+  { id, streams }: Format.Index,
+  step: string
+): Format.Index => {
+  for (const { last, name } of streams) {
+    const key = Format.retryKeyOf(layout, owner, id, name, last) + part(step)
+    changes.writes.set(key, Records.encode({ step, last } satisfies Format.Retry))
+  }
+  return { id, streams: streams.map((span) => ({ ...span, retriedAt: span.last })) }
 }
 
 /** Writes what a handler has appended. If it has cleared its actor, the earlier entries go. */

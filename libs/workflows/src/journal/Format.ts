@@ -62,6 +62,8 @@ export interface Entry extends OlderFields {
   readonly repeats?: true
   readonly taken?: Queued | undefined
   readonly attempts?: Attempts | undefined
+  /** An attempt has appended to a stream, so the next one has to tell readers. */
+  readonly hasAppended?: true | undefined
   /** Its place in a limit. */
   readonly ticket?: Ticket | undefined
   /** Of a memo: the finalizers of its step's attempt have not run, or not ended. See `core/inner/Reopening.ts`. */

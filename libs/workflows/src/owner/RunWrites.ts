@@ -162,7 +162,10 @@ export class RunWrites {
 
   append(changes: Changes, entries: ReadonlyArray<Appended>, source?: Writing.Source): void {
     const { address, journal, layout, sender } = this
-    const output = journal.output = Writing.append(sender, changes, address, journal.output, entries, source)
+    if (source?.isRetry === true && journal.output === undefined) return
+    const output = journal.output = source?.isRetry === true
+      ? Writing.retry(sender, changes, address, journal.output!, source.step)
+      : Writing.append(sender, changes, address, journal.output, entries, source)
     const envelope = { requestId: sender.nextId(), address, tag: Streams.indexTag }
     changes.writes.set(Streams.indexKeyOf(layout, address), Records.encode({ envelope, key: "", output }))
   }

@@ -22,6 +22,11 @@ export class Appender {
     this.write = write
   }
 
+  /** Lets readers skip the earlier attempts of the step, even if this one appends nothing. */
+  replaceEarlier(): void {
+    this.write(() => [], { ...this.source, isRetry: true }, () => {})
+  }
+
   /** Calls `next` when there is space for more. */
   add(entry: Appended, next: () => void): void {
     if (this.unstoredLength > Limits.unstoredLengthMax) {

@@ -165,6 +165,9 @@ export class AttemptRunner {
       owner.checkAt(Math.min(running.slowAt, running.timeoutAt))
     }
     if (!step.isAwaited) this.bound(step)
+    const appender = (): Appender =>
+      running.appender ??= new Appender((step.entry.attempts ?? task).firstName ?? task.name, key, owner.append)
+    if (step.entry.hasAppended === true) appender().replaceEarlier()
     const job: Task.Job = running.job = {
       state: owner.state,
       step,
@@ -181,11 +184,11 @@ export class AttemptRunner {
           owner.input({ _tag: "Save", step, fields })
           owner.afterNotes(() => resume(Effect.void))
         }),
-      append: (entry, next) =>
-        this.all.get(step)?.job === job
-          ? (running.appender ??= new Appender((step.entry.attempts ?? task).firstName ?? task.name, key, owner.append))
-            .add(entry, next)
-          : next(),
+      append: (entry, next) => {
+        if (this.all.get(step)?.job !== job) return next()
+        if (step.entry.hasAppended !== true) owner.input({ _tag: "Save", step, fields: { hasAppended: true } })
+        appender().add(entry, next)
+      },
       end: (ended) =>
         this.all.get(step) === running
           ? this.end(step, running, ended)

@@ -80,9 +80,10 @@ export class Readers {
   private read(
     history: History,
     owner: Owner,
-    options: Parameters<Caller["read"]>[3]
+    given: Parameters<Caller["read"]>[3]
   ): AsyncIterable<Reading["entries"][number]> {
     const { number } = history.program
+    const options = { ...given, allAttempts: true }
     return owner === "actor"
       ? this.app.read(this.operator.Tally, `p${number}`, Output, options)
       : this.app.read(this.operator.flowOf(history, owner), Names.run(number, owner), Output, options)

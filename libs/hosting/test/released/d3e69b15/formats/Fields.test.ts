@@ -38,6 +38,7 @@ const notInFixture: ReadonlyArray<string> = [
 const addedLater: ReadonlyArray<string> = [
   "Format.Attempts.hasNoEffect",
   "Format.Entry.draws",
+  "Format.Entry.hasAppended",
   "Format.Entry.isDropped",
   "Format.Entry.next",
   "Format.Entry.seed",
@@ -48,6 +49,7 @@ const addedLater: ReadonlyArray<string> = [
   "Format.Head.unreached",
   "Format.Row.digest",
   "Format.Row.entries",
+  "Format.Span.retriedAt",
   "State.Stored.fields",
   "dkv/Stray/",
   "dkv/seed"
