@@ -20,6 +20,7 @@ export * as SavedRunReplay from "./admin/runs/SavedRunReplay.ts"
 export * as Options from "./Options.ts"
 export { check, type Checked, defaultPrefix } from "./Options.ts"
 export * as App from "./promise/App.ts"
+export * as Logging from "./promise/Logging.ts"
 
 export * as Layout from "@dkv/shards/storage/Layout"
 export * as Records from "@dkv/shards/storage/Records"

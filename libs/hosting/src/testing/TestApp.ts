@@ -3,6 +3,7 @@
 import { ActorsError, type Workflows } from "@dkv/runtime"
 import {
   App,
+  Logging,
   OptionChecks,
   OpenTelemetry,
   type SavedRunReplay,
@@ -20,7 +21,7 @@ import type { File, LoadOptions, ReplayOptions } from "./SavedRuns.ts"
 import { Strict } from "./Strict.ts"
 import { type IsStopped, Stops } from "./Stops.ts"
 
-export interface TestOptions extends App.Program, TestRunner.Options {
+export interface TestOptions extends App.Program, TestRunner.Options, Pick<Serve.ServeOptions, "logger"> {
   /**
    * A warning of a mistake in the program rejects `execute`, `call`, `skip` or `close`. And each run is replayed at each wait, and at its end.
    * Default true.
@@ -63,6 +64,7 @@ const open = async (options: TestOptions): Promise<TestApplication> => {
   const strict = OptionChecks.isOn("strict", options.strict ?? true) ? new Strict() : undefined
   const guard = <A>(result: Promise<A>): Promise<A> => strict?.guard(result) ?? result
   const stops = new Stops()
+  const logging = options.logger === undefined ? Context.empty() : Logging.services(options.logger)
   const scope = Scope.makeUnsafe()
   let now: (() => number) | undefined
   const run = <A, E>(effect: Effect.Effect<A, E>): Promise<A> =>
@@ -72,6 +74,7 @@ const open = async (options: TestOptions): Promise<TestApplication> => {
     const strictness = Context.mergeAll(
       strict?.context ?? Context.empty(),
       stops.context,
+      logging,
       FakeDate.servicesWith(() => now?.())
     )
     // `Sharding` would stop together with the first release.

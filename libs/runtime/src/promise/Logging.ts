@@ -1,6 +1,6 @@
 /** Sends the log of an application to the logger of its program. */
 import * as Printable from "@dkv/base/Printable"
-import { Cause, Console, Context, Logger, type LogLevel, Predicate, References } from "effect"
+import { Cause, Console, Context, Logger, type LogLevel, Predicate, Record, References, Result } from "effect"
 import { format, inspect } from "node:util"
 import { ActorsError } from "@dkv/shards/base/errors/ActorsError"
 
@@ -45,7 +45,8 @@ export const services = (logger: ProgramLogger | undefined): Context.Context<nev
   }
   // Winston has `fatal` if the program has given it such a level.
   const takesFieldsFirst = "fatal" in logger && !("transports" in logger)
-  const forward = Logger.make(({ cause, fiber, logLevel, message }) => {
+  const forward = Logger.make((options) => {
+    const { cause, fiber, logLevel, message } = options
     const parts: Array<unknown> = [message].flat()
     const span = fiber.cache.span
     const err = cause.reasons.length > 0 ? Cause.squash(cause) : parts.find(Predicate.isError)
@@ -58,12 +59,20 @@ export const services = (logger: ProgramLogger | undefined): Context.Context<nev
     const text = parts.filter((part) => !isFields(part)).map((part) =>
       Predicate.isError(part) ? part.message : format(part)
     ).join(" ")
-    const line = logger === console
-      ? [entryOf(format("%s", text, fields))]
-      : takesFieldsFirst
-      ? [fields, entryOf(text)]
-      : textFirst(text, fields)
-    Reflect.apply(logger[methodOf[logLevel] ?? "debug"], logger, line)
+    const write = (fields: object): void => {
+      const line = logger === console
+        ? [entryOf(format("%s", text, fields))]
+        : takesFieldsFirst
+        ? [fields, entryOf(text)]
+        : textFirst(text, fields)
+      Reflect.apply(logger[methodOf[logLevel] ?? "debug"], logger, line)
+    }
+    // A logger may throw, as `JSON.stringify` does at a circular error. That must not hide the line, or end the fiber that logs.
+    if (Result.isSuccess(Result.try(() => write(fields)))) return
+    const again = Result.try(() => write(Record.map(fields, printed)))
+    if (Result.isSuccess(again)) return
+    const note = `the logger has thrown at the next line: ${String(printed(again.failure))}`
+    for (const one of [{ ...options, message: [note], cause: Cause.empty }, options]) defaultLogger.log(one)
   })
   const isVerbose = "level" in logger && ["debug", "trace", "silly"].includes(String(logger.level))
   return Context.add(
@@ -82,6 +91,14 @@ const textFirst = (text: string, fields: { readonly err?: unknown }): ReadonlyAr
   const stack = inspect(fields.err)
   return [entryOf(/%[scdjifoO%]/.test(text) ? `${text}: ${stack}` : text), { ...fields, stack: entryOf(stack) }]
 }
+
+/** An error loses its fields, which may have secrets. */
+const printed = (value: unknown): unknown =>
+  Predicate.isError(value)
+    ? value.stack ?? String(value)
+    : Predicate.isObjectKeyword(value) || typeof value === "bigint"
+    ? inspect(value)
+    : value
 
 const isFields = (part: unknown): boolean =>
   Predicate.isObject(part) && Object.getPrototypeOf(part) === Object.prototype
