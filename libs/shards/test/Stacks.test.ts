@@ -48,4 +48,7 @@ it("a stack follows a source map, in a file of its own or inline, and passes a b
   expect(placeOf("pay.js", "pay.js.map")).toBe(join(directory, "src/pay.ts:11:5"))
   expect(placeOf("inline.js", `data:application/json;base64,${btoa(map)}`)).toBe(join(directory, "src/pay.ts:11:5"))
   expect(placeOf("broken.js", "missing.map")).toBe(join(directory, "broken.js:2:1"))
+  // A development server writes the file anew.
+  writeFileSync(join(directory, "saved.js.map"), map.replace("pay.ts", "saved.ts"))
+  expect(placeOf("pay.js", "saved.js.map")).toBe(join(directory, "src/saved.ts:11:5"))
 })

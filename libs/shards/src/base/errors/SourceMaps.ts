@@ -21,7 +21,7 @@ interface Loaded {
 }
 
 /** By the compiled file, the newest last. Most files have none. */
-const maps = new Map<string, Loaded | undefined>()
+const maps = new Map<string, { readonly version: string; readonly loaded?: Loaded | undefined }>()
 
 /** A position without a readable map stays as it is. */
 export const originOf = (position: Position): Position =>
@@ -30,12 +30,16 @@ export const originOf = (position: Position): Position =>
 const lookUp = (position: Position): Position => {
   const { column, file, line } = position
   if (!/\.[cm]?js$/.test(file)) return position
-  if (!maps.has(file)) {
+  // A development server writes the file anew at each save.
+  const stats = process.getBuiltinModule("node:fs").statSync(file, { throwIfNoEntry: false })
+  const version = `${stats?.mtimeMs} ${stats?.size}`
+  if (stats !== undefined && maps.get(file)?.version !== version) {
+    maps.delete(file)
     if (maps.size >= Limits.sourceMapsMax) maps.delete(maps.keys().next().value!)
     // A file that cannot be read is not tried at each error.
-    maps.set(file, undefined).set(file, load(pathToFileURL(file)))
+    maps.set(file, { version }).set(file, { version, loaded: load(pathToFileURL(file)) })
   }
-  const loaded = maps.get(file)
+  const loaded = maps.get(file)?.loaded
   const entry = loaded?.map.findEntry(line - 1, column - 1)
   if (entry === undefined || !("originalSource" in entry) || entry.generatedLine !== line - 1) return position
   const source = new URL(entry.originalSource, loaded!.base)
