@@ -5,6 +5,7 @@ import { ClusterSchema, Entity, type EntityId } from "effect/cluster"
 import { type Activity, Workflow, WorkflowEngine } from "effect/workflow"
 import * as Spans from "@dkv/shards/base/Spans"
 import * as Limits from "@dkv/shards/base/Limits"
+import * as Names from "@dkv/shards/base/Names"
 import type { Subscribe, Subscription } from "@dkv/shards/delivery/ReplyWatch"
 import { persistently, untilAnswered } from "@dkv/shards/base/Retries"
 import * as Reserve from "@dkv/shards/storage/space/Reserve"
@@ -116,8 +117,13 @@ export const make = (given: Parts): Engine => {
       fields
     )
     const span = Spans.toPassOn(fiber.context)
-    const ownKey = String(workflow.idempotencyKey(payload)).slice(0, Limits.namePartLengthMax)
+
     const written = fiber.getRef(FirstPayload.Given) ?? FirstPayload.withoutDefaults(workflow.payloadSchema.fields, own)
+    const wholeKey = String(workflow.idempotencyKey(payload))
+    if (!wholeKey.isWellFormed() && !hasChild(body, envelope.address, !discard)) {
+      return yield* Effect.die(Names.illFormedKey(workflow._tag, wholeKey))
+    }
+    const ownKey = wholeKey.slice(0, Limits.namePartLengthMax)
     const start: Format.Row = {
       envelope: { ...envelope, ...span && AsyncContexts.as(AsyncContexts.other, () => Spans.traceOf(span)) },
       key: "",
@@ -242,6 +248,9 @@ const asStep = (title: string, command: Effect.Effect<void>): Effect.Effect<void
     const isOlder = turn.kind !== "new" && turn.entry.turn === undefined && !journal.entries.has(`send/${name}`)
     return isOlder ? Effect.void : once(body, { name }, command, "plain")
   })
+
+const hasChild = (body: Body | undefined, child: Address, isAwaited: boolean): boolean =>
+  body?.state.journal.entries.has(`child/${Format.childNameOf(Format.referenceOf(child), isAwaited)}`) === true
 
 /** A caller may have come after a start has replaced this run, and must then wait for the next one. In doubt, it looks for itself. */
 const hasSuccessor = ({ store }: Parts, { run }: Ended): Effect.Effect<boolean> =>

@@ -1,7 +1,7 @@
 /** A value comes back as it was, or is refused. */
 import { runInNewContext } from "node:vm"
 import { expect, it } from "vitest"
-import { PayloadError } from "../../src/promise.ts"
+import { event, PayloadError } from "../../src/promise.ts"
 import { Box, flowOf, open } from "./Programs.ts"
 
 const nested = (levels: number): unknown => levels === 0 ? 1 : { inner: nested(levels - 1) }
@@ -68,4 +68,27 @@ it("a payload that is too large is a PayloadError", async () => {
   for (const send of [() => app.send(Box, "a").put(id), () => app.start(Flow, { id })]) {
     await expect(send()).rejects.toBeInstanceOf(PayloadError)
   }
+})
+
+const halves = ["🦁", "🐘"].map((emoji) => emoji.slice(0, 1))
+
+it("the key of a run is refused if it has half a character", async () => {
+  const Flow = flowOf(async () => {})
+  await expect((await open({ workflows: [Flow] })).start(Flow, { id: halves[0]! })).rejects.toThrow("half a character")
+})
+
+it("ids and idempotency keys with different halves of characters stay apart", async () => {
+  const Note = event<number>("Note", { repeats: true })
+  const Flow = flowOf(async (run) => [await run.wait(Note), await run.wait(Note)])
+  const app = await open({ actors: [Box], workflows: [Flow] })
+  await app.start(Flow, { id: "a" })
+  for (const [at, half] of halves.entries()) {
+    await app.call(Box, half).put(at)
+    await app.call(Box, "called").put(at, { idempotencyKey: half })
+    await app.send(Box, "sent").put(at, { idempotencyKey: half })
+    await app.emit(Flow, "a", Note, at, { idempotencyKey: half })
+  }
+  expect(await app.execute(Flow, { id: "a" })).toEqual([0, 1])
+  const states = await Promise.all([...halves, "called", "sent"].map((id) => app.state(Box, id)))
+  expect(states.map(({ items }) => items)).toEqual([[0], [1], [0, 1], [0, 1]])
 })
