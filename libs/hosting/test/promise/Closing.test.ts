@@ -1,10 +1,14 @@
 /** What the readers of an application get when it closes. */
+import { App } from "@dkv/runtime/internal"
+import { Context, Effect, Layer } from "effect"
+import { WorkflowEngine } from "effect/workflow"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { expect, it, onTestFinished } from "vitest"
+import type { Actors } from "../../src/index.ts"
 import { actor, serve, stream } from "../../src/promise.ts"
-import { flowOf, Go } from "./Programs.ts"
+import { flowOf, Go, open } from "./Programs.ts"
 
 const Idle = actor("Idle", { initial: 0, calls: {} })
 const Tokens = stream<string>("Tokens")
@@ -24,3 +28,17 @@ it("a close ends changes without an error, and fails a read with its own message
   await app.close()
   expect(await Promise.all(ends)).toEqual(["ends", "ends", expect.stringContaining("the application is closed")])
 }, 30_000)
+
+it("only a run that was interrupted is reported as that, and a closed client leaves the outcome unknown", async () => {
+  const Flow = flowOf(async (run) => void await run.wait(Go))
+  let context!: Context.Context<Actors.Services>
+  const layer = Layer.effectDiscard(Effect.map(Effect.context<Actors.Services>(), (services) => context = services))
+  const app = await open({ workflows: [Flow], layer })
+  await app.start(Flow, { id: "one" })
+  await app.workflows.repair(Flow, "one", { action: "interrupt" })
+  await expect(app.execute(Flow, { id: "one" })).rejects.toThrow("the run was interrupted")
+  // The engine interrupts its callers when its client closes.
+  const engine = { ...Context.get(context, WorkflowEngine.WorkflowEngine), execute: () => Effect.interrupt }
+  const closed = App.appOf(Context.add(context, WorkflowEngine.WorkflowEngine, engine))
+  await expect(closed.execute(Flow, { id: "two" })).rejects.toThrow("the outcome is unknown")
+})

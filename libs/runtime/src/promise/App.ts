@@ -6,6 +6,7 @@ import type { Workflow } from "effect/workflow"
 import type * as Actor from "../actors/Actor.ts"
 import { ActorError } from "@dkv/shards/base/errors/ActorError"
 import { ActorsError } from "@dkv/shards/base/errors/ActorsError"
+import * as Interrupts from "@dkv/shards/base/errors/Interrupts"
 import { PayloadError } from "@dkv/shards/base/errors/PayloadError"
 import * as Stacks from "@dkv/shards/base/errors/Stacks"
 import * as OptionChecks from "@dkv/shards/base/OptionChecks"
@@ -171,7 +172,12 @@ type Readable = Actor.Actor<Schema.Never, never> & Actor.Listing<Schema.Never>
 export const closedError = (): ActorError =>
   new ActorError({ message: "the application is closed: a call that had begun may have taken effect" })
 
-const interrupted = "the run was interrupted, so it has no result"
+const errorOfInterrupt = (cause: Cause.Cause<unknown>): Error =>
+  Interrupts.isStored(cause) ? new Error("the run was interrupted, so it has no result") : new ActorError({
+    message:
+      "the connection to the store has closed, so the outcome is unknown: the call may have taken effect, and a run " +
+      "continues. Repeat it with the same key when the application is back"
+  })
 
 const performerOf = (
   context: Context.Context<Services>,
@@ -199,7 +205,7 @@ const performerOf = (
         open.delete(fiber)
         if (Exit.isSuccess(exit)) resolve(exit.value)
         else if (closing.pollUnsafe() !== undefined || (isClosing() && Exit.hasInterrupts(exit))) fail(closedError())
-        else fail(Cause.hasInterruptsOnly(exit.cause) ? new Error(interrupted) : Cause.squash(exit.cause))
+        else fail(Cause.hasInterruptsOnly(exit.cause) ? errorOfInterrupt(exit.cause) : Cause.squash(exit.cause))
       })
     })
   return perform

@@ -3,6 +3,7 @@ import { Cause, Effect, Exit, type Schema } from "effect"
 import type { Reply } from "effect/cluster"
 import * as Codecs from "@dkv/shards/storage/encoding/Codecs"
 import * as Limits from "@dkv/shards/base/Limits"
+import * as Interrupts from "@dkv/shards/base/errors/Interrupts"
 import * as Stacks from "@dkv/shards/base/errors/Stacks"
 
 export type Json = Reply.WithExitEncoded["exit"]
@@ -67,7 +68,7 @@ export const decode = ({ errorSchema, successSchema }: Schemas, exit: Json): Eff
       exit.cause,
       (reason): Effect.Effect<Cause.Reason<unknown>, Schema.SchemaError> => {
         const restore = (error: unknown): unknown => Stacks.restore(error, stackOf([reason]))
-        if (reason._tag === "Interrupt") return Effect.succeed(Cause.makeInterruptReason())
+        if (reason._tag === "Interrupt") return Effect.succeed(Interrupts.stored())
         return reason._tag === "Die"
           ? Effect.succeed(Cause.makeDieReason(restore(Codecs.decodeDefect(reason.defect ?? null))))
           : Effect.map(
