@@ -377,3 +377,18 @@ it("a file of version 1 is replayed", async () => {
     waits: []
   })
 })
+
+it("a file still works after the key of its run and of a child was replaced", async () => {
+  const Mail = workflow("Mail", { key: ({ to }: { to: string }) => to, run: async () => "sent" })
+  const Flow = flowOf(async (run) => [await run.execute(Mail, { to: run.key }), await run.wait(Go)])
+  const workflows = [Flow, Mail]
+  const { app, save } = await production({ workflows })
+  await app.start(Flow, { id: "ann@example.org" })
+  const file = write(readFileSync(await save("Flow", "ann@example.org"), "utf8").replaceAll("ann@", "user@"))
+  const test = await open({ workflows })
+  expect(await test.replay(file)).toMatchObject({ status: "suspended" })
+  const { key } = await test.load(file)
+  await test.emit(Flow, key!, Go)
+  await test.skip(0)
+  expect(await test.workflows.show(Flow, "user@example.org")).toMatchObject({ result: ["sent", true] })
+})

@@ -332,7 +332,8 @@ export const group = HttpApiGroup.make("actors").add(
       result: optionalKey(Unknown),
       steps: List(Unknown),
       rows: List(Unknown),
-      earlierRounds: List(Unknown)
+      earlierRounds: List(Unknown),
+      children: optionalKey(List(Unknown))
     }),
     error
   }).annotateMerge(

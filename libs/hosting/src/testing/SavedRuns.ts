@@ -76,7 +76,8 @@ const read = Effect.fnUntraced(
     return yield* SavedRun.parse(text).pipe(
       Result.flatMap((saved) => round === undefined ? Result.succeed(saved) : SavedRun.atRound(saved, round)),
       Result.mapError((why) => refuse(file, why)),
-      Effect.fromResult
+      Effect.fromResult,
+      Effect.flatMap(SavedRun.rehash)
     )
   }
 )

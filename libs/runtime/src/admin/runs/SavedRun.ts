@@ -14,6 +14,7 @@ import * as Rounds from "@dkv/workflows/journal/Rounds"
 import { AdminError } from "../AdminError.ts"
 import type { Failure } from "../Application.ts"
 import * as RunQueries from "./RunQueries.ts"
+import * as SavedRunKeys from "./SavedRunKeys.ts"
 import * as ConsistentReads from "../ConsistentReads.ts"
 
 export const format = "dkv-saved-run"
@@ -41,7 +42,10 @@ export interface SavedRun {
   readonly rows: ReadonlyArray<Format.Row>
   /** The newest first. */
   readonly earlierRounds: ReadonlyArray<Rounds.Round>
+  readonly children?: ReadonlyArray<SavedRunKeys.Keyed>
 }
+
+export { rehash } from "./SavedRunKeys.ts"
 
 /** It reads the same keys as `RunQueries.show`. */
 export const save = (store: Store, which: RunQueries.Execution): Effect.Effect<SavedRun, Failure> =>
@@ -55,6 +59,7 @@ export const save = (store: Store, which: RunQueries.Execution): Effect.Effect<S
       const rows = yield* Stream.runCollect(
         Stream.filter(Stream.map(stored, rowOf), ({ entries, entry }) => !entry && !entries)
       )
+      const children = yield* SavedRunKeys.ofChildren(store, journal.inOrder)
       const savedMillis = yield* Clock.currentTimeMillis
       const saved: SavedRun = {
         format,
@@ -69,7 +74,8 @@ export const save = (store: Store, which: RunQueries.Execution): Effect.Effect<S
         steps: journal.inOrder,
         rows: rows.filter(({ round }) => round === undefined),
         earlierRounds: rows.flatMap(({ round }) => round === undefined ? [] : roundOf(round))
-          .sort((one, other) => other.number - one.number)
+          .sort((one, other) => other.number - one.number),
+        ...children.length > 0 && { children }
       }
       const text = JSON.stringify(saved)
       if (Buffer.byteLength(text) <= bytesMax) return JSON.parse(text) as SavedRun
@@ -220,5 +226,6 @@ const checkShape = Schema.decodeUnknownResult(Struct({
   ),
   steps: List(Entry),
   rows: List(Row),
+  children: optionalKey(List(Struct({ name: Text, key: Text, id: Text }))),
   earlierRounds: List(Struct({ number: Finite, stoppedAt: Finite, payload: Schema.Unknown, entries: List(Entry) }))
 }))
