@@ -5,6 +5,7 @@
 // @effect-diagnostics globalDate:off globalFetch:off nodeBuiltinImport:off
 import nodeCrypto from "node:crypto"
 import { syncBuiltinESMExports } from "node:module"
+import * as TemporalNow from "./TemporalNow.ts"
 
 /** What the open turn answers. Undefined and false leave a call to the original. `callee` is the function that was called. */
 export interface Answers {
@@ -99,6 +100,7 @@ type Place = readonly [owner: () => object, name: string, patch: Patch]
 
 const ofGlobals: ReadonlyArray<Place> = [
   [() => Date, "now", now],
+  ...TemporalNow.names.map((name): Place => [TemporalNow.owner, name, TemporalNow.patchOf(name, timeFor)]),
   [() => Math, "random", random],
   [() => globalThis, "fetch", request],
   [() => crypto, "randomUUID", uuid],
