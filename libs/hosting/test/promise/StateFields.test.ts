@@ -98,3 +98,13 @@ it("a rollback keeps no field that it has deleted, and none of an object with an
   await older.merge({ user: { id: "bob" } })
   expect(await (await deploy(newer)).get()).toEqual({ user: { id: "bob", isAdmin: false } })
 })
+
+it("a renamed actor is refused, unless a program has had both names", async () => {
+  const named = (name: string) => actor(name, { initial: 0, calls: { add: (self) => ++self.state } })
+  const [Cart, Basket] = [named("Cart"), named("Basket")]
+  const app = await open({ actors: [Cart] })
+  await app.call(Cart, "ann").add()
+  await expect(app.deploy({ actors: [Basket] })).rejects.toThrow("the actor Basket is new, and has the calls of Cart")
+  for (const actors of [[releaseOf({})], [Cart, Basket], [Basket], [Cart]]) await app.deploy({ actors })
+  expect(await app.call(Cart, "ann").add()).toBe(2)
+})

@@ -30,6 +30,7 @@ import * as CallerIdentity from "../actors/CallerIdentity.ts"
 import * as Logging from "./Logging.ts"
 import * as HotReload from "./HotReload.ts"
 import * as DefinitionLists from "./checks/DefinitionLists.ts"
+import * as RenamedActors from "./checks/RenamedActors.ts"
 
 type Exposed =
   | Caller.WorkflowType
@@ -121,7 +122,10 @@ export const layerOf = (program: Program): Layer.Layer<never, never, Services> =
   const { actors = [], expose = [], layer = Layer.empty, workflows = [] } = program
   return Layer.provide(
     Exposing.expose(expose.map(exposedOf)),
-    Layer.mergeAll(Layer.orDie(layer), ...[...actors, ...workflows].map(({ layer }) => layer))
+    Layer.provide(
+      Layer.mergeAll(Layer.orDie(layer), ...[...actors, ...workflows].map(({ layer }) => layer)),
+      Layer.effectDiscard(RenamedActors.check([...actors].map(({ effect }) => effect)))
+    )
   )
 }
 

@@ -41,6 +41,7 @@ export class Layout {
   readonly shards: string
   readonly states: string
   readonly firstFields: string
+  readonly types: string
   readonly exposed: string
   readonly runs: string
   readonly runsAreListed: string
@@ -67,6 +68,7 @@ export class Layout {
     this.shards = `${prefix}shard/`
     this.states = `${prefix}state/`
     this.firstFields = `${prefix}fields/`
+    this.types = `${prefix}type/`
     this.exposed = `${prefix}exposed/`
     this.runs = `${prefix}run/`
     this.runsAreListed = `${prefix}runs-are-listed`

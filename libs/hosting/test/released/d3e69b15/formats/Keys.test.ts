@@ -30,6 +30,7 @@ const keys: {
   shards: ["shard/"],
   states: ["state/"],
   firstFields: ["fields/"],
+  types: ["type/"],
   exposed: ["exposed/"],
   runs: ["run/"],
   runsAreListed: ["runs-are-listed"],
