@@ -45,6 +45,7 @@ const Chat = workflow("Chat", {
 const Ledger = actor("Ledger", {
   initial: 0,
   attempts: 1,
+  deadLetters: true,
   calls: { book: (self, invoice: Invoice) => self.state += addUpTheInvoice(invoice) }
 })
 

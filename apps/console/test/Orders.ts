@@ -49,7 +49,7 @@ const programOf = (recounted: Set<string>, shipped: Array<number>) =>
         recounted.size < recounted.add(self.id).size
           ? Effect.die(new Error("the scanner does not answer"))
           : self.set({ count: 99 })
-    }), { attempts: 1 }),
+    }), { attempts: 1, deadLetters: true }),
     Cart.toLayer((self) => ({
       Fill: () => self.set({ items: { $map: [["tea", 2]] }, since: { $date: "2026-03-01T14:30:00.000Z" } })
     })),

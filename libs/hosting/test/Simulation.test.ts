@@ -113,7 +113,7 @@ it.live("a wrong option is refused", () =>
   }))
 
 it.live(
-  "a message that ends its process is named and set aside, and slow ones beside it are not",
+  "a message that ends its process is named and pauses its inbox, and slow ones beside it are not",
   () =>
     Effect.gen(function*() {
       const Import = Actor.make("Import", { state: Schema.Boolean, initial: false, calls: [Rpc.make("Parse")] })
@@ -129,13 +129,16 @@ it.live(
           load: () => Effect.void,
           eventually: Effect.map(
             Effect.forEach(sound, Import.state),
-            (all) => all.every(Boolean) && lines.some((line) => line.includes("+finished/failed/"))
+            (all) => all.every(Boolean) && lines.some((line) => line.includes("holds its paused inbox"))
           )
         },
         { seed: 1, runners: 1, callers: 1, duration: 1000, faults: [], trace: (line) => lines.push(line) }
       )
       assert.lengthOf(lines.filter((line) => line.includes("ends itself")), 5)
-      assert.match(lines.filter((line) => line.includes("set aside")).join("\n"), /^.*Parse of Import "bad".*$/)
+      assert.match(
+        lines.filter((line) => line.includes("no further attempt")).join("\n"),
+        /^.*Parse of Import "bad".*$/
+      )
     }),
   120_000
 )

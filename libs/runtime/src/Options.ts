@@ -58,8 +58,6 @@ export interface Options extends CallerOptions {
     readonly idempotencyKeys?: Duration.Input | undefined
     /** Workflows with all their steps. Default 7 days. */
     readonly workflows?: Duration.Input | undefined
-    /** Messages that have ended with a defect. Default 30 days. */
-    readonly failed?: Duration.Input | undefined
   } | undefined
 }
 
@@ -225,8 +223,7 @@ export const config: Config.Config<CallerOptions & Partial<Options>> = Config.al
   retention: Config.all({
     replies: time("RETAIN_REPLIES"),
     idempotencyKeys: time("RETAIN_IDEMPOTENCY_KEYS"),
-    workflows: time("RETAIN_WORKFLOWS"),
-    failed: time("RETAIN_FAILED")
+    workflows: time("RETAIN_WORKFLOWS")
   }),
   tls: Config.all({
     caFile: optional("CA_FILE"),

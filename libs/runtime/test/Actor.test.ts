@@ -45,7 +45,7 @@ const accounts = (seen: Array<string> = []) =>
     Close: () => self.clear,
     Die: () => Effect.andThen(self.set({ balance: -seen.push("died") }), Effect.die("no luck")),
     Large: () => Effect.as(self.set({ balance: -1 }), "x".repeat(Limits.recordBytesMax))
-  }), { attempts: 5 })
+  }), { attempts: 5, deadLetters: true })
 
 const balanceOf = (id: string) => Effect.map(Account.state(id), ({ balance }) => balance)
 const ids = Array.from({ length: 12 }, (_, at) => `account/${at}`)
@@ -127,7 +127,7 @@ it.effect("the changes of a state are a stream", () =>
     assert.isEmpty(yield* keys("state/"))
   })))
 
-it.effect("a message whose handler keeps dying is set aside, and the next one runs", () =>
+it.effect("with dead letters, a message whose handler keeps dying is set aside, and the next one runs", () =>
   inVirtualTime(Effect.gen(function*() {
     const { keys, process } = yield* Runners.make
     const seen: Array<string> = []

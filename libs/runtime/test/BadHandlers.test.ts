@@ -56,7 +56,7 @@ test("a schedule decides the attempts, and an operator retries all messages in t
     let runs = 0
     const { drained, failed, run, store } = yield* open(
       Effect.suspend(() => ++runs <= 9 ? Effect.die("a bug") : Effect.void),
-      { retry: Schedule.recurs(2) }
+      { retry: Schedule.recurs(2), deadLetters: true }
     )
     for (const item of "abc") yield* run(List.send("one").Bad({ item }))
     yield* failed(3)
@@ -91,7 +91,7 @@ const mistakes = {
 for (const [text, bad] of Object.entries(mistakes)) {
   test(`a handler that ${text} has a defect that says so`, () =>
     Effect.gen(function*() {
-      const { failed, good, run } = yield* open(bad, { timeout: 500, attempts: 1 })
+      const { failed, good, run } = yield* open(bad, { timeout: 500, attempts: 1, deadLetters: true })
       assert.include(yield* failureOf(run(List.call("one").Bad({ item: "a" }))), text)
       yield* run(List.send("one").Bad({ item: "b" }))
       assert.include(JSON.stringify(yield* failed(1)), text)

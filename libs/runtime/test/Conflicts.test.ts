@@ -35,7 +35,7 @@ test("a sent message runs again after each conflict, and no later one overtakes 
         yield* self.set([...self.state, item])
         return self.state
       })
-    }), { attempts: 1 })).pipe(Effect.provideService(Logger.CurrentLoggers, new Set([logger])))
+    }), { attempts: 1, deadLetters: true })).pipe(Effect.provideService(Logger.CurrentLoggers, new Set([logger])))
     for (const item of ["first", "second"]) yield* run(List.send("one").Add({ item }))
     assert.deepStrictEqual(yield* run(List.call("one").Add({ item: "third" })), ["first", "second", "third"])
     assert.match(lines.filter((line) => !line.startsWith("Info")).join("\n"), /^Warn a message runs again.*$/)

@@ -4,6 +4,7 @@ import { Rpc } from "effect/rpc"
 import { MessageRepairs } from "../src/admin.ts"
 import { Actor, type Actors } from "../src/index.ts"
 import * as Observed from "./Observed.ts"
+import * as Runners from "./Runners.ts"
 import { failureOf, test } from "./Virtual.ts"
 
 const Ring = Rpc.make("Ring", { payload: { text: Schema.String } })
@@ -41,7 +42,7 @@ test("a timer repeats until it is cancelled, also after its message was set asid
   Effect.gen(function*() {
     const { failed, keys, rung, use } = yield* open
     yield* use((timer) => timer.every("1 second").Ring({ text: "dies" }))
-    yield* failed(3)
+    yield* Runners.until(failed(1), ([entry]) => entry!.ticks === 3)
     yield* use((timer) => timer.cron("*/2 * * * * *").Ring({ text: "cron" }))
     yield* Effect.sleep(4000)
     yield* use((timer) => timer.cancel)

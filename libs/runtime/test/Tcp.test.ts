@@ -260,7 +260,6 @@ describe("layerConfig", () => {
           DKV_ACTORS_RETAIN_REPLIES: "1m",
           DKV_ACTORS_RETAIN_IDEMPOTENCY_KEYS: "2 minutes",
           DKV_ACTORS_RETAIN_WORKFLOWS: "1h",
-          DKV_ACTORS_RETAIN_FAILED: "Infinity",
           DKV_ACTORS_CRL_FILE: "revoked.pem"
         })
       )
@@ -268,7 +267,7 @@ describe("layerConfig", () => {
       assert.strictEqual(leaseMillis, 5000)
       assert.deepStrictEqual(
         runner?.retention,
-        { replies: 60_000, idempotencyKeys: 120_000, workflows: 3_600_000, failed: Infinity }
+        { replies: 60_000, idempotencyKeys: 120_000, workflows: 3_600_000 }
       )
       assert.strictEqual(options.tls?.crlFile, "revoked.pem")
     }))

@@ -218,7 +218,7 @@ groups:
           runbook_url: docs/alerts.md#dkvworkflowsblocked
 
       - alert: DkvActorsBlocked
-        expr: sum by (job) (dkv_actors_stuck{status="blocked"}) > 0
+        expr: sum by (job) (dkv_actors_stuck{status=~"blocked|paused"}) > 0
         for: 10m
         labels: { severity: warning }
         annotations:

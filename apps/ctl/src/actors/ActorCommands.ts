@@ -79,7 +79,12 @@ const failed = Command.make(
   filtered,
   ({ id, type, ...page }) =>
     list({ type, id }, (store, names) => MessageLists.failed(store, entityOf(names), page), Answers.failed)
-).pipe(help("List the messages that have ended with a defect", "The newest come first. -w json has the whole defect."))
+).pipe(
+  help(
+    "List the messages that have ended with an error",
+    "The newest come first. They stay until you retry or discard them. -w json has the whole error."
+  )
+)
 
 const stuck = (kind: "blocked" | "slow") =>
   Command.make(
@@ -90,8 +95,8 @@ const stuck = (kind: "blocked" | "slow") =>
   )
 
 const blocked = stuck("blocked").pipe(help(
-  "List the messages that their runner cannot understand",
-  "Each holds up its actor, and goes on by itself when a runner can handle it. cancel discards it. Runners make this list."
+  "List the messages that hold their inboxes",
+  "A paused one has used up its attempts, and waits for retry or discard. A blocked one goes on by itself when a runner can handle it, and cancel sets it aside. Runners make this list."
 ))
 
 const slow = stuck("slow").pipe(help(
@@ -103,9 +108,9 @@ const retry = Command.make(
   "retry",
   {
     messages: Argument.variadic(message),
-    type: text("type", "All failed messages of this type"),
+    type: text("type", "All paused and failed messages of this type"),
     id: text("id", "With --type: only those of this actor"),
-    all: toggle("all", "All failed messages")
+    all: toggle("all", "All paused and failed messages")
   },
   Effect.fnUntraced(function*({ all, messages, ...names }) {
     if ([all, messages.length > 0, names.type !== undefined].filter(Boolean).length !== 1) {
@@ -117,10 +122,17 @@ const retry = Command.make(
   })
 ).pipe(
   help(
-    "Put failed messages into their inboxes again",
-    "They run after the messages that wait there. With --type or --all, it prints their number."
+    "Run paused or failed messages again",
+    "A paused one keeps its place. A failed one runs after the messages that wait in its inbox. With --type or --all, it prints their number."
   )
 )
+
+const discard = Command.make(
+  "discard",
+  { messages: Argument.atLeast(message, 1) },
+  ({ messages }) =>
+    Effect.asVoid(change({}, (store) => Effect.forEach(messages, (one) => Purging.message(store, one)), Answers.done))
+).pipe(help("Remove paused or failed messages", "A paused inbox goes on with its next message. This cannot be undone."))
 
 const cancel = Command.make(
   "cancel",
@@ -177,6 +189,7 @@ export const actors = group.pipe(
     slow,
     failed,
     retry,
+    discard,
     cancel,
     purge,
     purgeFailed

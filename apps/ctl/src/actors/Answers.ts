@@ -90,10 +90,12 @@ const ofFailed = paged<Views.Failed>("messages", {
   ...ofMessage,
   failed: ({ failedMillis }) => Cells.time(failedMillis),
   payload,
-  defect: ({ defect }) => Cells.shortError(defect)
+  defect: ({ defect, ticks }) => `${ticks === undefined ? "" : `${ticks} ticks: `}${Cells.shortError(defect)}`
 })
 
-export const stuck: (page: Page<Views.Stuck>) => Shown = paged<Views.Stuck>("messages", {
+export const stuck = (page: Page<Views.Stuck>): Shown => ({ ...ofStuck(page), notes: Notes.ofStuck(page.items) })
+
+const ofStuck = paged<Views.Stuck>("messages", {
   ...ofMessage,
   status: ({ status }) => Cells.text(status),
   age: ({ sinceMillis }) => `${Math.max(0, Math.round((Date.now() - sinceMillis) / 1000))}s`,

@@ -22,6 +22,12 @@ export const ofFailed = (messages: ReadonlyArray<Views.Failed>): Array<string> =
     stack: Predicate.hasProperty(defect, "stack") && typeof defect.stack === "string" ? defect.stack : undefined
   })))
 
+/** All paused messages have the same remedy, so the first one is the example. */
+export const ofStuck = (messages: ReadonlyArray<Views.Stuck>): Array<string> =>
+  messages.filter(({ remedy }) => remedy !== undefined).slice(0, 1).map(({ id, remedy, type }) =>
+    Cells.text(`the inbox of ${type} ${id} is paused: ${remedy}`)
+  )
+
 export const ofCounts = (counts: ReadonlyArray<RunQueries.Count>): Array<string> =>
   [...Map.groupBy(counts.filter(({ failing }) => failing !== undefined), ({ name }) => name)].map(([name, all]) => {
     const sum = all.reduce((sum, { failing = 0 }) => sum + failing, 0)

@@ -33,7 +33,7 @@ const setUp = Effect.gen(function*() {
       return self.state
     }),
     Get: () => Effect.succeed(self.state)
-  }), { attempts: 1 })
+  }), { attempts: 1, deadLetters: true })
   const messages = (list: string, count: number) =>
     until(
       Effect.map(application.json("actors", list), (page): Array<Views.Failed> => page.messages ?? page.timers),
@@ -142,6 +142,25 @@ it.effect("a failed message is retried once, or purged", () =>
     }
     assert.isEmpty(yield* keys("finished/failed/"))
     assert.isEmpty((yield* keys("request/")).filter((key) => !key.includes("/ann/")))
+  })))
+
+it.effect("a paused inbox shows its reason and its remedy, and goes on after retry or discard", () =>
+  inVirtualTime(Effect.gen(function*() {
+    const { dkvctl, exitCode, json, runner } = yield* Application.make
+    let isBroken = true
+    const { run } = yield* runner(Counter.toLayer((self) => ({
+      Add: ({ by }) => isBroken ? Effect.die(new Error("no bank")) : self.set(self.state + by).pipe(Effect.as(0)),
+      Get: () => Effect.succeed(self.state)
+    }), { attempts: 1 }))
+    for (const by of [1, 10]) yield* run(Effect.forEach(["ann", "bob"], (id) => Counter.send(id).Add({ by })))
+    const { messages: [ann, bob] } = yield* until(json("actors", "blocked"), ({ messages }) => messages.length === 2)
+    const { error, text } = yield* dkvctl("actors", "blocked")
+    assert.match(text + error, /\tpaused\t.*\tno bank\n.*dkvctl actors retry -?\d+.*dkvctl actors discard -?\d+/s)
+    isBroken = false
+    assert.strictEqual(yield* exitCode("actors", "retry", ann.message), 0)
+    assert.strictEqual(yield* exitCode("actors", "discard", bob.message), 0)
+    assert.deepStrictEqual(yield* run(Effect.forEach(["ann", "bob"], (id) => Counter.call(id).Get())), [11, 10])
+    assert.strictEqual(yield* exitCode("actors", "discard", bob.message), 3)
   })))
 
 it.effect("the handler of a cancelled message does not begin, or does not commit", () =>

@@ -64,8 +64,9 @@ const Stuck = Struct({
   id: String,
   message: String,
   name: String,
-  status: Schema.Literals(["blocked", "retrying", "running"]),
+  status: Schema.Literals(["blocked", "paused", "retrying", "running"]),
   reason: String,
+  remedy: optional(String, "What an operator can do about a paused message"),
   sinceMillis: Finite,
   isCall: Boolean,
   timer: optionalKey(String)
@@ -245,20 +246,31 @@ export const group = HttpApiGroup.make("actors").add(
     .annotateMerge(about("List the messages that are not due yet")),
   HttpApiEndpoint.get("failed", "/actors/failed", {
     query: filtered,
-    success: pageOf(Struct({ ...Message.fields, failedMillis: Finite, defect: Unknown })),
+    success: pageOf(
+      Struct({
+        ...Message.fields,
+        failedMillis: Finite,
+        defect: Unknown,
+        ticks: optional(Int, "It stands for so many failed ticks of a repeating timer")
+      })
+    ),
     error
-  }).annotateMerge(about("List the messages that have ended with a defect")),
+  }).annotateMerge(about("List the messages that have ended with an error")),
   HttpApiEndpoint.post("retry", "/actors/retry", {
     payload: Struct({ prefix, message: String }).annotate({ examples: [{ message: "661720262726430720" }] }),
     error
-  }).annotateMerge(about("Put a failed message into its inbox again")),
+  }).annotateMerge(about("Run a paused or failed message again")),
+  HttpApiEndpoint.post("discard", "/actors/discard", {
+    payload: Struct({ prefix, message: String }).annotate({ examples: [{ message: "661720262726430720" }] }),
+    error
+  }).annotateMerge(about("Remove a paused or failed message", "A paused inbox goes on. This cannot be undone.")),
   HttpApiEndpoint.post("retryFailed", "/actors/retry-failed", {
     payload: Struct({ prefix, type, id: filtered.id }).annotate({ examples: [{ type: "Account" }] }),
     success: Struct({ messages: Int }),
     error
-  }).annotateMerge(about("Put all failed messages of these actors into their inboxes again")),
+  }).annotateMerge(about("Run all paused and failed messages of these actors again")),
   HttpApiEndpoint.get("blocked", "/actors/blocked", { query: filtered, success: pageOf(Stuck), error })
-    .annotateMerge(about("List the messages that their runner cannot understand")),
+    .annotateMerge(about("List the messages that hold their inboxes: paused and blocked ones")),
   HttpApiEndpoint.get("slow", "/actors/slow", { query: filtered, success: pageOf(Stuck), error })
     .annotateMerge(about("List the handlers that have run for long, or are tried again")),
   HttpApiEndpoint.post("cancel", "/actors/cancel", {

@@ -9,6 +9,7 @@ import {
   RunQueries,
   MessageLists,
   MessageRepairs,
+  Purging,
   RunRepairs,
   SavedRun,
   Search,
@@ -129,6 +130,8 @@ export const make = (gateways: Gateways.Gateways["Service"]): RestSection.Sectio
     failed: messages(MessageLists.failed),
     retry: (request) =>
       inApplication(request, request.payload, (store, { message }) => MessageRepairs.retry(store, message)),
+    discard: (request) =>
+      inApplication(request, request.payload, (store, { message }) => Effect.asVoid(Purging.message(store, message))),
     retryFailed: (request) =>
       inApplication(
         request,

@@ -1,4 +1,5 @@
 /** An actor and a workflow for the tests of async functions. */
+import { MessageLists, type Store } from "@dkv/runtime/internal/admin"
 import { Effect, Layer, Schema, Stream } from "effect"
 import * as v from "valibot"
 import { onTestFinished } from "vitest"
@@ -54,5 +55,16 @@ export const keysOf = () => {
       (await Effect.runPromise(Stream.runCollect(Stream.flatMap(Stream.fromArray(folders), below)))).map(({ key }) =>
         Buffer.from(key).toString()
       )
+  }
+}
+
+/** A program with this layer can list and repair its messages. */
+export const operatorOf = () => {
+  let store: Store
+  const repair = <A, E>(use: (store: Store) => Effect.Effect<A, E>): Promise<A> => Effect.runPromise(use(store))
+  return {
+    layer: Layer.effectDiscard(Actors.Actors.useSync((parts) => store = parts.store)),
+    repair,
+    failed: async () => (await repair((store) => MessageLists.failed(store, {}, {}))).items
   }
 }

@@ -72,7 +72,7 @@ it("a run that a bug blocks shows the line", async () => {
   })
 })
 
-const Till = actor("Till", { initial: {}, attempts: 1, calls: { total: () => addUp() } })
+const Till = actor("Till", { initial: {}, attempts: 1, deadLetters: true, calls: { total: () => addUp() } })
 
 it("a caller gets the line of the error, and that of its own call", async () => {
   const Bug = flowOf((run) => run.step("total", () => addUp(), once))

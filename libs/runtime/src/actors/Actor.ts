@@ -125,10 +125,12 @@ type ServicesOf<H> = {
 }[keyof H]
 
 export interface LayerOptions {
-  /** A message that was sent is set aside when its handler has died so often. By default that takes 5 minutes. */
+  /** A message that was sent pauses its inbox when its handler has died so often. By default it is tried for a day. */
   readonly attempts?: number | undefined
-  /** The pauses between these attempts. Its input is the defect. The message is set aside when it ends. */
+  /** The pauses between these attempts. Its input is the defect. The inbox pauses when it ends. */
   readonly retry?: Schedule.Schedule<unknown> | undefined
+  /** After its last attempt, a message is listed as failed, and later ones overtake it. The inbox does not pause. Default false. */
+  readonly deadLetters?: boolean | undefined
   /** A handler that takes longer is interrupted, which counts as a defect. Default: none. */
   readonly timeout?: Duration.Input | undefined
   /**
@@ -250,7 +252,7 @@ export const make = <S extends Schema.Top, const Calls extends Rpc.Any>(
 
   const toLayer: Actor<S, Calls, Timers<Calls>>["toLayer"] = (
     build,
-    { attempts, maxIdleTime, retry, runAhead, timeout } = {}
+    { attempts, deadLetters, maxIdleTime, retry, runAhead, timeout } = {}
   ) =>
     Layer.effectDiscard(Effect.gen(function*() {
       if (retry !== undefined && !Schedule.isSchedule(retry)) {
@@ -270,6 +272,7 @@ export const make = <S extends Schema.Top, const Calls extends Rpc.Any>(
         build: (instance) => build(selfOf(instance)) as unknown as AnyHandlers,
         context: yield* Effect.context(),
         retry: afterDefects(retry, attempts),
+        hasDeadLetters: OptionChecks.isOn(`deadLetters of ${name}`, deadLetters),
         timeoutMillis: yield* ActorClient.millis(`timeout of ${name}`, timeout ?? Infinity, 1),
         idleMillis: maxIdleTime === undefined
           ? undefined

@@ -1,6 +1,6 @@
 /** The key ranges that only an operator reads, and the way back from a key to its names. Both are derived from `Layout`. */
 import { Snowflake } from "effect/cluster"
-import { type Entity, type Kind, type Layout, part, workflowTypes } from "@dkv/shards/storage/Layout"
+import { type Entity, type Layout, part, workflowTypes } from "@dkv/shards/storage/Layout"
 
 /** All actors, those of a type, or one. An id counts only with its type. */
 export interface Filter {
@@ -20,12 +20,7 @@ export const requests = (layout: Layout): string => layout.requestsOfType("").sl
 
 export const results = (layout: Layout, entity: Entity): string => layout.result(entity, "")
 
-/** The key that lists a request after this final reply. */
-export const finished = (
-  layout: Layout,
-  kind: Kind,
-  { id, requestId }: { readonly id: string; readonly requestId: string }
-): string => layout.finished(kind, millisOf(id), requestId)
+export { listingOf as finished } from "../retention/FinalReplies.ts"
 
 /** When the id of a request or a reply was made. */
 export const millisOf = (id: string): number => Snowflake.timestamp(Snowflake.Snowflake(id))

@@ -1,7 +1,7 @@
 /** Lists the messages that wait in an inbox, wait for their time, or have failed. */
 import type { Client, ClientError } from "@dkv/client"
 import { Effect, Option } from "effect"
-import type { NoticeKind } from "@dkv/shards/storage/Layout"
+import type { Entity, NoticeKind } from "@dkv/shards/storage/Layout"
 import * as Records from "@dkv/shards/storage/Records"
 import type { Store } from "@dkv/shards/storage/Store"
 import { isPart, type Row } from "@dkv/workflows/journal/Format"
@@ -29,6 +29,14 @@ export const inboxes = (store: Store, start: string): Effect.Effect<Pages.Source
     (shards) => Pages.merged(store, shards.map((shard) => store.layout.inbox(shard) + start))
   )
 
+/** The first message in the inbox of an entity. It has the shard, which an operator cannot compute. */
+export const firstWaiting = Effect.fnUntraced(
+  function*(store: Store, entity: Entity): Effect.fn.Return<Records.Request | undefined, Failure> {
+    const source = yield* inboxes(store, AdminKeys.startOf(entity))
+    return (yield* Pages.list(source, { limit: 1 }, (key) => requestAt(store, key))).items[0]
+  }
+)
+
 /** The earliest first. With a type they are in the order of their actors, because the keys of timers have only times. */
 export const timers = Effect.fnUntraced(function*(
   store: Store,
@@ -49,7 +57,7 @@ export const timers = Effect.fnUntraced(function*(
   return yield* Pages.list(Pages.range(store, AdminKeys.requests(layout) + AdminKeys.startOf(filter)), paging, timerOf)
 })
 
-/** The messages that have ended with a defect, the newest first. */
+/** The messages that have ended with an error, the newest first. */
 export const failed = (
   store: Store,
   filter: AdminKeys.Filter,
@@ -59,7 +67,7 @@ export const failed = (
   const failedAt = Effect.fnUntraced(function*(key: string) {
     const finished = yield* Pages.read(store, key)
     if (finished === undefined || !isListingOf(store, filter, finished)) return undefined
-    const { keys } = Records.decode<Records.Finished>(finished)
+    const { keys, ticks } = Records.decode<Records.Finished>(finished)
     const [replies, request] = (yield* client.getMany(keys.map((key) => layout.prefix + key))).kvs
       .map(Option.getOrUndefined)
     // The listing stays when its message is reset or removed.
@@ -68,7 +76,8 @@ export const failed = (
     return {
       ...messageOf(Records.decode(request)),
       failedMillis: AdminKeys.millisOf(id),
-      defect: defectOf(exit)?.defect
+      defect: defectOf(exit)?.defect,
+      ...ticks !== undefined && { ticks }
     }
   })
   return Pages.list(Pages.range(store, layout.allFinished("failed"), true), paging, failedAt)

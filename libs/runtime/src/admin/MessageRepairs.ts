@@ -13,12 +13,18 @@ import * as Format from "@dkv/workflows/journal/Format"
 import { AdminError } from "./AdminError.ts"
 import { attempt, change, decodeOption, type Failure } from "./Application.ts"
 import * as AdminKeys from "./AdminKeys.ts"
-import { inboxes, isListingOf, requestAt } from "./MessageLists.ts"
+import { firstWaiting, isListingOf, requestAt } from "./MessageLists.ts"
 import * as Pages from "./Pages.ts"
+import * as PausedMessages from "./PausedMessages.ts"
 import { defectOf } from "./Views.ts"
 
-/** Puts a failed message at the end of its inbox. */
+/** Lets a paused message run again, or puts a failed one at the end of its inbox. */
 export const retry = Effect.fnUntraced(function*(store: Store, message: string): Effect.fn.Return<void, Failure> {
+  const paused = yield* PausedMessages.find(store, message)
+  if (paused === undefined || !(yield* PausedMessages.resume(store, paused))) yield* retryFailed(store, message)
+})
+
+const retryFailed = Effect.fnUntraced(function*(store: Store, message: string): Effect.fn.Return<void, Failure> {
   const { exit, listing, revision } = yield* findFailed(store, message)
   if (!(yield* change(store, (commits) => StoredRequests.reset(store, commits, message, exit.id)))) {
     return yield* notFailed(message)
@@ -26,7 +32,7 @@ export const retry = Effect.fnUntraced(function*(store: Store, message: string):
   yield* store.client.compareAndDelete(listing, revision)
 })
 
-/** The same for all failed messages of these actors. Those of one actor keep their order. Returns their number. */
+/** The same for all paused and failed messages of these actors. Those of one actor keep their order. Returns their number. */
 export const retryAll = (store: Store, filter: AdminKeys.Filter): Effect.Effect<number, Failure> => {
   if (filter.entityType === undefined && filter.entityId !== undefined) {
     return Effect.fail(AdminError.of("Invalid", "an id needs its type"))
@@ -34,7 +40,7 @@ export const retryAll = (store: Store, filter: AdminKeys.Filter): Effect.Effect<
   const retryListed = Effect.fnUntraced(function*(finished: Client.KeyValue) {
     const replies = yield* Pages.read(store, store.layout.prefix + Records.decode<Records.Finished>(finished).keys[0])
     if (replies?.modRevision !== finished.modRevision) return 0
-    const retried = Effect.as(retry(store, Records.decode<Records.Replies>(replies).requestId), 1)
+    const retried = Effect.as(retryFailed(store, Records.decode<Records.Replies>(replies).requestId), 1)
     return yield* Effect.catchIf(retried, ({ reason }) => reason === "NotFound", () => Effect.succeed(0))
   })
   const actorOf = (finished: Client.KeyValue): string =>
@@ -48,6 +54,12 @@ export const retryAll = (store: Store, filter: AdminKeys.Filter): Effect.Effect<
       })
     ),
     Stream.map((counts) => counts.flat().filter(Boolean).length),
+    Stream.concat(
+      Stream.mapEffect(
+        PausedMessages.all(store, filter),
+        (one) => Effect.map(PausedMessages.resume(store, one), Number)
+      )
+    ),
     Stream.runSum
   )
 }
@@ -95,14 +107,6 @@ const cancelAtRunner = Effect.fnUntraced(function*({ client, layout }: Store, en
   return found !== undefined &&
     (yield* client.compareAndSwap(found.key, found.modRevision, "", { keepLease: true })).succeeded
 })
-
-/** The first message in the inbox of an entity. It has the shard, which an operator cannot compute. */
-export const firstWaiting = Effect.fnUntraced(
-  function*(store: Store, entity: Entity): Effect.fn.Return<Records.Request | undefined, Failure> {
-    const source = yield* inboxes(store, AdminKeys.startOf(entity))
-    return (yield* Pages.list(source, { limit: 1 }, (key) => requestAt(store, key))).items[0]
-  }
-)
 
 /** Only a timer or a finished request has to be searched for. */
 const find = Effect.fnUntraced(function*(store: Store, entity: Entity, requestId: string) {
@@ -208,4 +212,5 @@ export const checkNoWorkflow = (entity: Entity): Effect.Effect<void, AdminError>
     )
     : Effect.void
 
-const notFailed = (message: string): AdminError => AdminError.of("NotFound", `there is no failed message ${message}`)
+const notFailed = (message: string): AdminError =>
+  AdminError.of("NotFound", `there is no paused or failed message ${message}`)

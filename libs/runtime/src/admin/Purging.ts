@@ -1,4 +1,4 @@
-/** Removes failed messages, and all that an actor has, before their time. */
+/** Removes failed and paused messages, and all that an actor has. */
 import { Client, type ClientError, Transaction } from "@dkv/client"
 import { Effect, Stream } from "effect"
 import * as Limits from "@dkv/shards/base/Limits"
@@ -10,8 +10,9 @@ import type { Store } from "@dkv/shards/storage/Store"
 import { AdminError } from "./AdminError.ts"
 import { attempt, type Failure } from "./Application.ts"
 import * as AdminKeys from "./AdminKeys.ts"
-import { isListingOf } from "./MessageLists.ts"
+import { firstWaiting, isListingOf } from "./MessageLists.ts"
 import * as Pages from "./Pages.ts"
+import * as PausedMessages from "./PausedMessages.ts"
 import * as MessageRepairs from "./MessageRepairs.ts"
 import * as StoredRequests from "@dkv/shards/storage/StoredRequests"
 import * as Streams from "@dkv/shards/streams/Format"
@@ -25,8 +26,10 @@ export const failed = (store: Store, filter: AdminKeys.Filter): Effect.Effect<nu
     Stream.runSum
   )
 
-/** The same for one message. */
+/** The same for one message, which may also be paused. Its inbox then goes on. */
 export const message = Effect.fnUntraced(function*(store: Store, id: string): Effect.fn.Return<number, Failure> {
+  const paused = yield* PausedMessages.find(store, id)
+  if (paused !== undefined) yield* MessageRepairs.end(store, paused.record, "an operator has discarded the message")
   const finished = yield* Pages.read(store, (yield* MessageRepairs.findFailed(store, id)).listing)
   return yield* Retention.remove(store, finished === undefined ? [] : [finished])
 })
@@ -56,7 +59,7 @@ export const actor = Effect.fnUntraced(function*(store: Store, entity: Entity): 
   for (let round = 0; round < Limits.purgeRoundsMax; round++) {
     // The newest go first, so that none begins to run when the one before it is interrupted.
     mailbox ??= yield* Effect.map(
-      MessageRepairs.firstWaiting(store, entity),
+      firstWaiting(store, entity),
       (first) => first && { prefix: layout.mailbox(first.envelope.address) }
     )
     if (mailbox !== undefined) {

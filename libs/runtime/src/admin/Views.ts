@@ -51,6 +51,8 @@ export interface Message {
 export interface Failed extends Message {
   readonly failedMillis: number
   readonly defect: unknown
+  /** It stands for so many failed ticks of a repeating timer, and is the last of them. */
+  readonly ticks?: number
 }
 
 export type Status = Format.Status

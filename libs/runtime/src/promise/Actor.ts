@@ -59,6 +59,7 @@ const checkFields = DefinitionChecks.known(
   "streams",
   "calls",
   "attempts",
+  "deadLetters",
   "timeout",
   "runAhead",
   "maxIdleTime"

@@ -21,11 +21,17 @@ export const write = (
   const kind = kindOf(record, reply)
   if (kind === undefined) return
   const keys = [key.slice(layout.prefix.length), layout.request(name).slice(layout.prefix.length)] as const
-  const at = Snowflake.timestamp(Snowflake.Snowflake(reply.id))
-  changes.writes.set(layout.finished(kind, at, reply.requestId), Records.encode({ keys } satisfies Records.Finished))
+  changes.writes.set(listingOf(layout, kind, reply), Records.encode({ keys } satisfies Records.Finished))
 }
 
-/** The same for a defect. It also stores the request, which may have been only in its inbox, so that it can be retried. */
+/** The key that lists a request after this final reply. */
+export const listingOf = (
+  layout: Layout,
+  kind: Kind,
+  { id, requestId }: Pick<Reply.WithExitEncoded, "id" | "requestId">
+): string => layout.finished(kind, Snowflake.timestamp(Snowflake.Snowflake(id)), requestId)
+
+/** The same as `write` for a defect. It also stores the request, which may have been only in its inbox, so that it can be retried. */
 export const fail = (layout: Layout, changes: Changes, record: Records.Request, reply: Reply.WithExitEncoded): void => {
   const { deliverAt, envelope, key } = record
   write(layout, changes, record, reply)

@@ -18,9 +18,9 @@ import * as DeferredDeletes from "@dkv/shards/storage/DeferredDeletes"
 import { RemovalPacing } from "./RemovalPacing.ts"
 import * as Layout2Retention from "./Layout2Retention.ts"
 
-export type Times = Readonly<Record<Layout.Kind, number>>
+export type Times = Readonly<Record<Layout.Expiring, number>>
 
-export const kinds = Object.keys(Limits.retentionMillis) as ReadonlyArray<Layout.Kind>
+export const kinds = Object.keys(Limits.retentionMillis) as ReadonlyArray<Layout.Expiring>
 
 /** One runner runs it. It needs no fence, because each removal has its own condition. */
 export const run = Effect.fnUntraced(
@@ -88,7 +88,7 @@ const sweep = Effect.fnUntraced(
     commits: Commits,
     window: RemovalPacing,
     own: WorkflowRetentions,
-    kind: Layout.Kind,
+    kind: Layout.Expiring,
     keptMillis: number,
     now: number
   ) {
@@ -183,7 +183,7 @@ export const removeOfType = Effect.fnUntraced(
     const { client, layout } = store
     const ofType = layout.requestsOfType(entityType).slice(layout.prefix.length)
     let removed = 0
-    for (const prefix of kinds.filter((kind) => kind !== "workflows").map((kind) => layout.allFinished(kind))) {
+    for (const prefix of (["replies", "idempotencyKeys", "failed"] as const).map((kind) => layout.allFinished(kind))) {
       // A request that was reset is still listed, and does not count.
       while (removed < limit) {
         const found = yield* client.stream({ from: prefix, to: prefix + Layout.timePart(before) }).pipe(

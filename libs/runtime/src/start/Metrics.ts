@@ -75,10 +75,10 @@ export const ofHost = (host: Host): Effect.Effect<void, never, Scope.Scope> =>
         outcome
       })
     }
-    for (const status of ["blocked", "retrying", "running"] as const) {
+    for (const status of ["blocked", "paused", "retrying", "running"] as const) {
       publish.gauge(
         "dkv_actors_stuck",
-        "Actors whose message is blocked, is retried, or has run for long.",
+        "Actors whose message is blocked, is paused, is retried, or has run for long.",
         () => host.count(status),
         { status }
       )

@@ -28,7 +28,7 @@ const setUp = Effect.gen(function*() {
   // `control` changes the code without a deploy, so each wake-up must replay.
   const { run } = yield* observed.process(
     Layer.mergeAll(
-      Bell.toLayer(() => ({ Ring: () => Effect.die("no clapper") }), { attempts: 1 }),
+      Bell.toLayer(() => ({ Ring: () => Effect.die("no clapper") }), { attempts: 1, deadLetters: true }),
       Order.toLayer(Effect.fnUntraced(function*() {
         yield* Workflows.step("charge", work("charge"), { undo: () => work("refund"), retry: { attempts: 2 } })
         if (control.hasMail) yield* Workflows.step("mail", work("mail"))

@@ -118,9 +118,11 @@ export const rewriteMillis = 60_000
 export const retentionMillis = {
   replies: 10 * 60_000,
   idempotencyKeys: 24 * 3_600_000,
-  workflows: 7 * 24 * 3_600_000,
-  failed: 30 * 24 * 3_600_000
+  workflows: 7 * 24 * 3_600_000
 } as const
+
+/** The failed messages of an application. They have no retention. An inbox whose message would be one more waits. */
+export const failedMessagesMax = 10_000
 
 /** One page of a removal has so many messages at most, or runs of one type. */
 export const removedMax = 2048
@@ -218,10 +220,8 @@ export const delayMillisMax: number = 1000 * 365 * 24 * 3_600_000
 /** The default deadline of a call of an actor. */
 export const callMillis = 30_000
 
-/** By default, a message for an actor is set aside when its handler has died so often, after 5 minutes. The pause doubles after each attempt. */
-export const defaultAttempts = 37
+/** The first pause between two attempts of a step or a sent message. It doubles after each attempt. */
 export const attemptPauseMillis = 100
-export const attemptPauseMillisMax = 10_000
 
 /** The most attempts for a stored message whose caller waits. */
 export const attemptsMax = 5
@@ -362,7 +362,7 @@ export const briefMillis = 60_000
 export const addedStepsMax = 1000
 export const trialsMax = 8
 
-/** The defaults of `Workflows.step`: the time of an attempt, the time of all attempts, and the longest pause between two. */
+/** The defaults of `Workflows.step`: the time of an attempt, the time of all attempts, and the longest pause between two. A sent message has the last two. */
 export const stepMillis: number = 10 * 60_000
 export const stepRetryMillis: number = 24 * 3_600_000
 export const stepPauseMillisMax = 60_000

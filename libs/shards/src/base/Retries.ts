@@ -18,16 +18,19 @@ export const repeatMillis = (failures: number, chance: number): number =>
 export const repeatPause = (failures: number): Effect.Effect<void> =>
   Effect.flatMap(Random.next, (chance) => RuntimeClock.unskipped(Effect.sleep(repeatMillis(failures, chance))))
 
-/** The pauses of a sent message whose handler has died. */
+/** The pauses of a sent message whose handler has died. By default they are those of a step. */
 export const afterDefects = (
   schedule: Schedule.Schedule<unknown> | undefined,
   attempts: number | undefined
 ): Schedule.Schedule<unknown> =>
-  schedule !== undefined && attempts === undefined ? schedule : Schedule.max([
-    schedule ??
-      Schedule.min([Schedule.exponential(Limits.attemptPauseMillis), Schedule.spaced(Limits.attemptPauseMillisMax)]),
-    Schedule.recurs(Math.max(1, attempts ?? Limits.defaultAttempts) - 1)
-  ])
+  attempts === undefined
+    ? schedule ?? Schedule.upTo(backoff, { duration: Limits.stepRetryMillis })
+    : Schedule.max([schedule ?? backoff, Schedule.recurs(Math.max(1, attempts) - 1)])
+
+const backoff = Schedule.min([
+  Schedule.exponential(Limits.attemptPauseMillis),
+  Schedule.spaced(Limits.stepPauseMillisMax)
+])
 
 export const isTemporary = ({ reason }: ClientError): boolean =>
   reason === "Unavailable" || reason === "Unknown" || reason === "Busy"

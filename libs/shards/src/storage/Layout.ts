@@ -20,7 +20,10 @@ export interface Name {
   readonly key?: string | undefined
 }
 
-export type Kind = keyof typeof Limits.retentionMillis
+/** The lists of finished requests that have a retention. */
+export type Expiring = keyof typeof Limits.retentionMillis
+
+export type Kind = Expiring | "failed"
 
 /** The length of an id, and of a time, in a key. */
 const width = 16

@@ -17,6 +17,8 @@ export interface Request {
 export interface Pending extends Request {
   readonly ack?: { readonly id: string; readonly replyId: string } | undefined
   readonly interrupt?: string | undefined
+  /** Its attempts are used up. It holds its inbox until an operator removes this field, or the message. */
+  readonly paused?: { readonly reason: string; readonly sinceMillis: number } | undefined
 }
 
 /** The chunks that were not acknowledged when it was written, and then the newest reply. */
@@ -32,6 +34,8 @@ export interface Finished {
   readonly keys: readonly [string, ...ReadonlyArray<string>]
   readonly revision?: number
   readonly step?: StepOfRun | undefined
+  /** The failed ticks of a repeating timer that this failed message stands for. */
+  readonly ticks?: number
 }
 
 /** The keys from one up to another, which is not included. */
@@ -46,8 +50,10 @@ export interface Notice {
   readonly id: string
   readonly message: string
   readonly name: string
-  readonly status: "blocked" | "retrying" | "running"
+  readonly status: "blocked" | "paused" | "retrying" | "running"
   readonly reason: string
+  /** What an operator can do about a paused message. */
+  readonly remedy?: string
   readonly sinceMillis: number
   readonly isCall: boolean
   /** The name of its timer. */
@@ -56,7 +62,7 @@ export interface Notice {
 
 /** A call is not in the store, and a timer has to be set again. */
 export const isCancelledByRunner = ({ isCall, status, timer }: Notice): boolean =>
-  isCall || (timer !== undefined && status !== "blocked")
+  isCall || (timer !== undefined && status !== "blocked" && status !== "paused")
 
 export const encode = (record: object): Uint8Array => Buffer.from(JSON.stringify(record))
 

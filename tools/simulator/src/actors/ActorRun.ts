@@ -13,6 +13,7 @@ import { Errands } from "./Errands.ts"
 import { type Faults, Handovers } from "./Handovers.ts"
 import { Ledger, rules } from "./Ledger.ts"
 import * as Load from "./Load.ts"
+import * as Operator from "./Operator.ts"
 import * as Program from "./Program.ts"
 import { Purchases } from "./Purchases.ts"
 import * as Remains from "./Remains.ts"
@@ -47,7 +48,7 @@ const tiny: MemoryBudget = {
   overlapUnitsMin: 1
 }
 
-const shortRetention = { replies: 60_000, idempotencyKeys: 60_000, workflows: 60_000, failed: 60_000 }
+const shortRetention = { replies: 60_000, idempotencyKeys: 60_000, workflows: 60_000 }
 
 export const run = (seed: number, trace?: (line: string) => void): Effect.Effect<Protocol.Outcome> =>
   (seed % 10 === 2 ? withAsync : seed % 5 === 4 ? withErrands : withEffect)(seed, trace)
@@ -69,7 +70,7 @@ const withEffect: typeof run = (seed, trace) =>
     const parts = prng.shuffled(Shop.parts).slice(0, prng.pick([3, 4, Shop.parts.length]))
     const mistake = isShop && prng.chance(0.6) ? prng.pick(Shop.mistakes) : undefined
     if (mistake !== undefined) trace?.(`the release that is rolled back has ${mistake}`)
-    const { first, next } = Program.releases(runsAhead)
+    const { first, next } = Program.releases(runsAhead, seed % 4 === 2)
     let ledger: Ledger
     const scenario = (): Simulation.Scenario => {
       // A seed that fails runs again, without a trace.
@@ -272,9 +273,10 @@ const scenarioOf = (
   const poll = Effect.all([ledger.pollTrips, purchases.poll, ledger.pollOrders])
   return {
     // Deploys can make the load outlast the retention of the first runs.
-    setup: isRemoved
-      ? Effect.forkDetach(Effect.forever(Effect.delay(poll, 0.75 * shortRetention.workflows)))
-      : undefined,
+    setup: Effect.andThen(
+      isRemoved ? Effect.forkDetach(Effect.forever(Effect.delay(poll, 0.75 * shortRetention.workflows))) : Effect.void,
+      Effect.forkDetach(Effect.forever(Effect.delay(Effect.ignore(Operator.endPauses), 1000)))
+    ),
     load: Effect.fnUntraced(function*() {
       yield* Effect.sleep(yield* Random.nextBetween(0, pauseMillisMax))
       const kind = kinds[yield* Random.nextIntBetween(0, kinds.length - 1)]!
@@ -292,6 +294,7 @@ const scenarioOf = (
       yield* Remains.areListed(ledger)
       yield* Remains.isEmpty(ledger, "slots", "journal")
       if (isRemoved) {
+        yield* Operator.purgeFailed
         for (const folder of ["request", "reply", "result", "ended", "timer", "notice", "run"]) {
           yield* Remains.isEmpty(ledger, "removed", folder)
         }

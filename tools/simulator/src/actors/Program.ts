@@ -232,8 +232,12 @@ const TripLive = Trip.toLayer(Effect.fnUntraced(function*({ fails, hasChild, id 
   if (fails) yield* Activity.make({ name: "pay", error: Refused, execute: Effect.andThen(work, new Refused()) })
 }))
 
-export const releases = (runAhead: boolean): Record<"first" | "next", Layer.Layer<never, never, Actors.Services>> => {
-  const options = { runAhead, maxIdleTime: 5000 }
+/** With `pauses`, a flaky message needs more attempts than it has. So it pauses its inbox until the operator retries it. */
+export const releases = (
+  runAhead: boolean,
+  pauses: boolean
+): Record<"first" | "next", Layer.Layer<never, never, Actors.Services>> => {
+  const options = { runAhead, maxIdleTime: 5000, attempts: pauses ? 4 : undefined }
   const both = Layer.mergeAll(relays(options), WitnessLive, BombLive, ClerkLive, OrderLive, ParcelLive, TripLive)
   return {
     first: Layer.mergeAll(

@@ -72,7 +72,7 @@ const tilesOf = ({ prefix, totals }: Props): ReadonlyArray<JSX.Element | false> 
     tile(count(runs.blocked, "blocked run"), "bad", "Waiting for code that fits", "workflows", { status: "blocked" }),
     runs.paused > 0 &&
     tile(count(runs.paused, "paused run"), "bad", "Waiting for you to resume", "workflows", { status: "paused" }),
-    blocked > 0 && tile(count(blocked, "blocked actor"), "bad", "Waiting for code that fits", "blocked"),
+    blocked > 0 && tile(count(blocked, "blocked actor"), "bad", "Waiting for you, or for code that fits", "blocked"),
     failed > 0 && tile(count(failed, "failed message"), "bad", "Waiting for you to retry", "failed"),
     failingRuns > 0 &&
     tile(count(failingRuns, "failing run"), "warning", "A step keeps failing", "workflows", { failing: "true" }),

@@ -35,8 +35,11 @@ export const Messages = ({ list, params, prefix }: ViewProps & { readonly list: 
   const cancel = (message: Message) => workflowOf(message) === undefined && <Cancel {...message} prefix={prefix} />
   const stuck: Columns<Message> = {
     Since: ({ sinceMillis }) => <Moment millis={sinceMillis} />,
-    Reason: ({ reason }) => sentence(reason),
-    Actions: cancel
+    Reason: ({ reason, status }) =>
+      status === "paused"
+        ? `${sentence(reason)} The inbox is paused. Fix the cause and retry the message, or discard it.`
+        : sentence(reason),
+    Actions: (message) => message.status === "paused" ? <Repairs {...message} prefix={prefix} /> : cancel(message)
   }
   const more: Record<List, Columns<Message>> = {
     inbox: { Payload, Sent: ({ sentMillis }) => <Moment millis={sentMillis} />, Actions: cancel },
@@ -46,16 +49,13 @@ export const Messages = ({ list, params, prefix }: ViewProps & { readonly list: 
     failed: {
       Payload,
       Failed: ({ failedMillis }) => <Moment millis={failedMillis} />,
-      Defect: ({ defect }) => <ErrorSummary json={defect} />,
-      Actions: ({ message, name }) => (
-        <Action
-          label="Retry"
-          title={`Retry this ${name}`}
-          run={() => Rest.change("POST", "actors/retry", { prefix, message })}
-        >
-          <p>The message goes to the end of its inbox, and its handler runs again.</p>
-        </Action>
-      )
+      Defect: ({ defect, ticks }) => (
+        <>
+          {ticks !== undefined && `${ticks} ticks: `}
+          <ErrorSummary json={defect} />
+        </>
+      ),
+      Actions: (message) => <Repairs {...message} prefix={prefix} />
     }
   }
   const receiver = (message: Message): JSX.Element => {
@@ -78,6 +78,29 @@ export const Messages = ({ list, params, prefix }: ViewProps & { readonly list: 
     />
   )
 }
+
+const Repairs = ({ message, name, prefix, status }: Message & { readonly prefix: string }): JSX.Element => (
+  <>
+    <Action
+      label="Retry"
+      title={`Retry this ${name}`}
+      run={() => Rest.change("POST", "actors/retry", { prefix, message })}
+    >
+      <p>
+        The message{" "}
+        {status === "paused" ? "keeps its place" : "goes to the end of its inbox"}, and its handler runs again.
+      </p>
+    </Action>
+    <Action
+      label="Discard"
+      title={`Discard this ${name}`}
+      isDangerous
+      run={() => Rest.change("POST", "actors/discard", { prefix, message })}
+    >
+      <p>The message is removed, and never runs. This cannot be undone.</p>
+    </Action>
+  </>
+)
 
 const Cancel = ({ id, message, name, prefix, type }: Message & { readonly prefix: string }): JSX.Element => (
   <Action
@@ -120,7 +143,7 @@ const FailedCount = ({ prefix, type }: { readonly prefix: string; readonly type:
           This applies to{" "}
           <strong>{"types" in counts && counts.hasMoreFailed && "at least "}{Format.count(failed, "message")}</strong>
           {" "}
-          of {type ? <Name text={type} /> : "all types"}. Those of one actor keep their order.
+          of {type ? <Name text={type} /> : "all types"}. Those of one actor keep their order. Paused inboxes go on too.
         </p>
       )
     }}

@@ -15,10 +15,12 @@ import { isFull, isOutage, repeatPause } from "@dkv/shards/base/Retries"
 import type { HeldLock } from "@dkv/shards/placement/ShardLocks"
 import * as Reserve from "@dkv/shards/storage/space/Reserve"
 import type { Sender } from "@dkv/shards/delivery/outbox/Sender"
-import type { Failure } from "@dkv/shards/storage/Commits"
+import type { Commits, Failure } from "@dkv/shards/storage/Commits"
 import type { Address } from "@dkv/shards/storage/Layout"
 import * as Warnings from "@dkv/shards/base/Warnings"
 import * as Defects from "./Defects.ts"
+import { listIsFull } from "./FailedMessages.ts"
+import * as PausedInboxes from "./PausedInboxes.ts"
 import type { GroupCommit, Verdict } from "@dkv/shards/storage/GroupCommit"
 import { type Behaviour, Instance } from "./Instance.ts"
 import { type Job, putOff, resultNameOf, type Sent, spareNameOf } from "./Job.ts"
@@ -32,6 +34,7 @@ import * as AsyncContexts from "@dkv/shards/base/AsyncContexts"
 /** What all actors of a runner share. */
 export interface Shared {
   readonly sender: Sender
+  readonly commits: Commits
   readonly groupCommit: GroupCommit
   readonly load: Load
   readonly suspects: PoisonMessages<Activation>
@@ -111,12 +114,14 @@ export class Activation implements Owner {
   step(now: number): void {
     const { jobs, running, shard, shared } = this
     if (shard.state === "lost" || (running?.job._tag === "Sent" && running.job.entry.state === "done")) this.interrupt()
-    if (jobs.head?.entry.state === "done") jobs.dropHead()
+    if (jobs.head !== undefined && (jobs.head.entry.state === "done" || PausedInboxes.isResumed(jobs.head))) {
+      jobs.dropHead()
+    }
     if (jobs.head === undefined && jobs.mailbox?.isParked === true) shared.mailboxes.unpark(jobs.mailbox)
     if (shard.state === "lost") return jobs.putOffCalls(moved)
     if (
       jobs.hold !== undefined && jobs.head?.stall?.status === "blocked" &&
-      jobs.head.stall.reason !== Reserve.refusal
+      jobs.head.stall.reason !== Reserve.refusal && jobs.head.stall.reason !== listIsFull
     ) {
       return jobs.putOffCalls(`the earlier message ${jobs.head.message.name} is blocked: ${jobs.head.stall.reason}`)
     }
@@ -132,8 +137,12 @@ export class Activation implements Owner {
       this.instance = new Instance(behaviour, this.address)
       this.revision = this.loaded = undefined
     }
-    if (job._tag === "Sent" && job.isSuspect && job.leave === undefined && job.verdict === undefined) {
-      return this.hold(shared.suspects.admit(job))
+    if (job._tag === "Sent") {
+      if (PausedInboxes.isPaused(job)) return this.park(job, PausedInboxes.wait(shared, job))
+      if (PausedInboxes.isDue(behaviour, job)) return this.hold(PausedInboxes.store(shared, job, job.verdict!.defect))
+      if (job.isSuspect && job.leave === undefined && job.verdict === undefined) {
+        return this.hold(shared.suspects.admit(job))
+      }
     }
     if (this.loaded?.job === job || !this.load(job)) this.start(job, this.instance, now)
   }
@@ -151,7 +160,7 @@ export class Activation implements Owner {
   cancel(job: Job): void {
     const { jobs, running } = this
     if (job === jobs.head) {
-      job.verdict = { defect: new Error("an operator has cancelled the message") }
+      job.verdict = { defect: new Error("an operator has cancelled the message"), isCancelled: true }
       if (running?.job === job) this.interrupt()
       else jobs.release()
     } else if (running?.job === job && running.state === "running") {

@@ -7,8 +7,11 @@ import * as RetryAfter from "@dkv/shards/base/time/RetryAfter"
 import { afterDefects } from "@dkv/shards/base/Retries"
 import * as Spans from "@dkv/shards/base/Spans"
 import * as Stacks from "@dkv/shards/base/errors/Stacks"
+import { Mistake } from "@dkv/shards/base/errors/Mistake"
+import * as NamedTimers from "@dkv/shards/delivery/outbox/NamedTimers"
 import type { Instance } from "./Instance.ts"
 import type { Job, Sent } from "./Job.ts"
+import * as PausedInboxes from "./PausedInboxes.ts"
 
 /** A handler that interrupts itself has not done its work, so that is a defect too. */
 export const of = ({ address }: Instance, { message }: Job, cause: Cause.Cause<unknown>): Cause.Cause<unknown> =>
@@ -28,13 +31,12 @@ export const pause = (instance: Instance, job: Sent, cause: Cause.Cause<unknown>
   Effect.gen(function*() {
     const [title, defect] = [titleOf(instance.address, job.message), Cause.squash(cause)]
     const isFirst = job.pauseAfter === undefined
-    job.pauseAfter ??= yield* pausesOf(
-      afterDefects(instance.behaviour.retry, job.message.isAwaited === true ? Limits.attemptsMax : undefined)
-    )
-    const millis = yield* job.pauseAfter(defect)
-    if (millis === undefined && job.verdict === undefined) {
+    const millis = yield* untilNextAttempt(instance, job, defect)
+    if (job.verdict !== undefined) return
+    if (millis === undefined) {
       job.verdict = { defect }
-      yield* Effect.logWarning(`${title} has died, and is set aside: ${reasonOf(cause)}`, Stacks.readable(cause))
+      const end = PausedInboxes.isDue(instance.behaviour, job) ? "pauses its inbox" : "is set aside"
+      yield* Effect.logWarning(`${title} has died, and ${end}: ${reasonOf(cause)}`, Stacks.readable(cause))
       return yield* report(instance, job, cause)
     }
     if (job.stall?.status !== "retrying") {
@@ -43,9 +45,26 @@ export const pause = (instance: Instance, job: Sent, cause: Cause.Cause<unknown>
     if (isFirst) {
       yield* Effect.logWarning(`${title} has died, and is tried again: ${reasonOf(cause)}`, Stacks.readable(cause))
     }
-    const usualMillis = millis ?? Limits.attemptPauseMillisMax
-    yield* Effect.sleep(RetryAfter.pauseMillis(RetryAfter.of(defect), usualMillis, yield* Clock.currentTimeMillis))
+    yield* Effect.sleep(millis)
   }).pipe(Effect.provideContext(instance.context))
+
+/** Undefined if there is none. A tick ends before the next one is due, because a timer skips the times that it has missed. */
+const untilNextAttempt = Effect.fnUntraced(
+  function*({ behaviour }: Instance, job: Sent, defect: unknown): Effect.fn.Return<number | undefined> {
+    const { isAwaited, timer } = job.message
+    const now = yield* Clock.currentTimeMillis
+    job.pauseAfter ??= yield* pausesOf(
+      afterDefects(behaviour.retry, isAwaited === true ? Limits.attemptsMax : undefined)
+    )
+    job.nextTickAt ??= timer && NamedTimers.next(timer, job.entry.record.deliverAt ?? now, now)
+    const usualMillis = defect instanceof Mistake ? undefined : yield* job.pauseAfter(defect)
+    if (usualMillis === undefined) return undefined
+    const millis = RetryAfter.pauseMillis(RetryAfter.of(defect), usualMillis, now)
+    return job.nextTickAt === undefined || now + millis + Limits.attemptPauseMillis < job.nextTickAt
+      ? millis
+      : undefined
+  }
+)
 
 const pausesOf = (schedule: Schedule.Schedule<unknown>): Effect.Effect<NonNullable<Sent["pauseAfter"]>> =>
   Effect.map(

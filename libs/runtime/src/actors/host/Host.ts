@@ -107,6 +107,7 @@ export const make = Effect.fnUntraced(function*(
   const loads = yield* ReadBatches.make(sender.store)
   const shared: Shared = {
     sender,
+    commits,
     groupCommit,
     load: loads.load,
     suspects: PoisonMessages.make(sender.store, { fork, now, wake }),

@@ -18,6 +18,7 @@ export interface Behaviour {
   /** The services of its handlers. */
   readonly context: Context.Context<never>
   readonly retry: Schedule.Schedule<unknown>
+  readonly hasDeadLetters: boolean
   readonly timeoutMillis: number
   readonly idleMillis: number | undefined
   readonly runsAhead: boolean

@@ -35,14 +35,16 @@ export interface Sent {
   leave?: ((hasCommitted: boolean) => void) | undefined
   /** The pause after a defect, or undefined if there is no further attempt. */
   pauseAfter?: (defect: unknown) => Effect.Effect<number | undefined>
-  /** It is set aside with this defect, and its handler does not run again. */
-  verdict?: { readonly defect: unknown }
+  /** When the timer whose tick it is repeats. No attempt begins after that. */
+  nextTickAt?: number | undefined
+  /** Its handler does not run again. It pauses its inbox, or is listed as failed. */
+  verdict?: { readonly defect: unknown; readonly isCancelled?: true } | undefined
   stall?: Stall | undefined
 }
 
 /** Why a job does not end. */
 export interface Stall {
-  readonly status: "blocked" | "retrying" | "running"
+  readonly status: "blocked" | "paused" | "retrying" | "running"
   readonly reason: string
   /** On the monotonic clock. */
   readonly since: number

@@ -1,7 +1,7 @@
 /**
  * Finds a message whose handler ends its process. After a crash, the first message of each actor is a _suspect_. It has a mark in
  * the store while it runs, so the next owner knows how many processes have died with it. With each death it runs beside fewer
- * suspects, and in the end alone. Two deaths alone set it aside.
+ * suspects, and in the end alone. After two deaths alone it gets no further attempt.
  *
  * Other handlers can be held back only for a few seconds. A later death may be theirs, so it counts less.
  *
@@ -129,7 +129,7 @@ export const make = <Actor>(
         job.stall = stall
         if (why === undefined) return Effect.void
         job.verdict = { defect: new Error(`${why}: its handler seems to end the process`) }
-        return Effect.logError(`${why}, so the message ${requestId} is set aside`)
+        return Effect.logError(`${why}, so the message ${requestId} gets no further attempt`)
       })
     })
 

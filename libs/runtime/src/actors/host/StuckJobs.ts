@@ -12,6 +12,7 @@ import * as Records from "@dkv/shards/storage/Records"
 import * as Warnings from "@dkv/shards/base/Warnings"
 import type { Activation, Running, Shared } from "./Activation.ts"
 import type { Job, Stall } from "./Job.ts"
+import { remedyOf } from "./PausedInboxes.ts"
 
 /** The notice of one stuck job. */
 interface Shown {
@@ -57,14 +58,17 @@ export class StuckJobs {
         const { reason, status } = "status" in cause
           ? cause
           : { status: "running", reason: "its handler has not ended" } as const
+        const message = job._tag === "Sent" ? job.entry.record.envelope.requestId : this.shared.sender.nextId()
+        const paused = job._tag === "Sent" && status === "paused" ? job.entry.record.paused : undefined
         const notice: Records.Notice = {
           type: address.entityType,
           id: address.entityId,
-          message: job._tag === "Sent" ? job.entry.record.envelope.requestId : this.shared.sender.nextId(),
+          message,
           name: job.message.name,
           status,
           reason: reason.slice(0, Limits.reasonLengthMax),
-          sinceMillis: Math.round(wallMillis - (now - cause.since)),
+          ...paused && { remedy: remedyOf(message) },
+          sinceMillis: paused?.sinceMillis ?? Math.round(wallMillis - (now - cause.since)),
           isCall: job._tag === "Call",
           ...job.message.timer && { timer: job.message.timer.name }
         }
@@ -72,6 +76,9 @@ export class StuckJobs {
         const title = `${titleOf(address, job.message)} (message ${notice.message})`
         if (status === "blocked") {
           lines.push(`${title} is blocked, and waits: ${notice.reason}`)
+        }
+        if (status === "paused") {
+          lines.push(`${title} holds its paused inbox: ${notice.reason}. To go on, ${notice.remedy}`)
         }
         if (status === "running") {
           lines.push(`${title} has run for ${Math.round((now - cause.since) / 1000)} s: dkvctl actors cancel ends it`)
@@ -111,7 +118,7 @@ export class StuckJobs {
       for (const one of added) {
         const { id, status, type } = one.notice
         one.key ??= layout.notice(
-          status === "blocked" ? "blocked" : "slow",
+          status === "blocked" || status === "paused" ? "blocked" : "slow",
           { entityType: type, entityId: id },
           this.shared.sender.nextId()
         )

@@ -1,7 +1,6 @@
 /** Runs the handler of one job, and collects all that its commit has to write. */
 import { Client } from "@dkv/client"
 import { Effect, type Exit, Predicate, Result } from "effect"
-import type { Reply } from "effect/cluster"
 import { ActorError } from "@dkv/shards/base/errors/ActorError"
 import { clockOf } from "@dkv/shards/storage/Store"
 import { Blocked } from "@dkv/shards/storage/encoding/Blocked"
@@ -19,6 +18,7 @@ import type { Instance } from "./Instance.ts"
 import { type Call, type Job, resultNameOf, type Sent, spareNameOf } from "./Job.ts"
 import * as Writing from "@dkv/shards/streams/Writing"
 import * as Spans from "@dkv/shards/base/Spans"
+import * as FailedMessages from "./FailedMessages.ts"
 import * as Format from "@dkv/workflows/journal/Format"
 
 export interface Turn extends Changes.Size {
@@ -72,18 +72,22 @@ const collect = Effect.fnUntraced(function*(setting: Setting, job: Job): Effect.
     if (job._tag === "Sent") finish(sender, changes, job, answer)
     return turnOf(job, changes, answer, keep)
   }
+  const fail = (sent: Sent, defect: unknown): Effect.Effect<Turn, Blocked> =>
+    Effect.map(FailedMessages.add(sender, changes, sent, defect), () => turnOf(sent, changes, ""))
   if (job._tag === "Sent") {
     if (job.message.timer !== undefined && !(yield* NamedTimers.fire(sender, changes, job.entry.record, job.message))) {
       return end("")
     }
-    if (job.verdict !== undefined) return end("")
+    if (job.verdict !== undefined) return yield* fail(job, job.verdict.defect)
   }
-  const [resultName, result] = placeOf(job, setting)
+  const [resultName, stored] = placeOf(job, setting)
   const resultKey = resultName === undefined ? undefined : sender.store.layout.result(address, resultName)
-  if (resultKey !== undefined) changes.expected.set(resultKey, result?.modRevision ?? 0)
+  if (resultKey !== undefined) changes.expected.set(resultKey, stored?.modRevision ?? 0)
+  const isRetried = job.message.hasFailed === true && stored !== undefined && Records.decode<Outcome>(stored).isError
+  const result = isRetried === true ? undefined : stored
   if (result !== undefined) return end(Client.text(result.value))
 
-  const { keep, outcome } = yield* handle(setting, job, changes)
+  const { error, keep, outcome } = yield* handle(setting, job, changes)
   const { fingerprint, name } = job.message
   const answer = JSON.stringify(fingerprint === undefined ? outcome : { ...outcome, of: { name, fingerprint } })
   const isStored = changes.hasWrites || resultKey !== undefined || job._tag === "Sent"
@@ -98,6 +102,10 @@ const collect = Effect.fnUntraced(function*(setting: Setting, job: Job): Effect.
         layout.finished("idempotencyKeys", (yield* clockOf(sender.store)).forRecords(), sender.nextId()),
         Records.encode(listed)
       )
+  }
+  if (job._tag === "Sent" && outcome.isError === true && job.message.isAwaited !== true) {
+    const line = `${titleOf(address, job.message)} has failed, and is set aside:`
+    return yield* Effect.tap(fail(job, error), Effect.logWarning(line, outcome.output))
   }
   const turn = end(answer, keep)
   const excess = Changes.excessOf({ parts: turn.parts - partsOfGroupCommit + 1, bytes: turn.bytes })
@@ -137,9 +145,9 @@ const hasSpace = (
 /** If the handler fails with an error of its call, that is the outcome, and its changes are dropped. */
 const handle = Effect.fnUntraced(function*(
   { instance, sender, stateKey }: Setting,
-  { _tag, message }: Job,
+  { message }: Job,
   changes: Changes.Changes
-): Effect.fn.Return<{ readonly outcome: Outcome; readonly keep?: Turn["keep"] }, Blocked> {
+): Effect.fn.Return<{ readonly outcome: Outcome; readonly keep?: Turn["keep"]; readonly error?: unknown }, Blocked> {
   const { address, behaviour: { calls, timeoutMillis } } = instance
   const payload = yield* Codecs.payloadOf(calls, message)
   const codecs = calls.get(message.name)!
@@ -178,10 +186,7 @@ const handle = Effect.fnUntraced(function*(
           )
         )
     )
-    if (_tag === "Sent" && message.isAwaited !== true) {
-      yield* Effect.logWarning(`${titleOf(address, message)} has failed, and no caller waits for it:`, output)
-    }
-    return { outcome: { isError: true, output } }
+    return { outcome: { isError: true, output }, error: result.failure }
   }
   own.moveTo(changes)
   if (instance.isCleared || changes.appended !== undefined) {
@@ -193,24 +198,15 @@ const handle = Effect.fnUntraced(function*(
   return { outcome: { output: yield* codecs.success.encode(result.success) }, keep }
 })
 
-/** A sent message leaves nothing behind, unless it has failed or its sender waits for the reply. */
+/** Takes a sent message out of its inbox. It leaves nothing behind, unless its sender waits for the reply. */
 const finish = ({ nextId, store: { layout } }: Sender, changes: Changes.Changes, job: Sent, answer: string): void => {
-  const { entry: { created, key, record }, message, verdict } = job
-  const reply = (exit: Reply.WithExitEncoded["exit"]): Reply.WithExitEncoded => ({
-    _tag: "WithExit",
-    id: nextId(),
-    requestId: record.envelope.requestId,
-    exit
-  })
+  const { entry: { created, key, record }, message } = job
+  const { requestId } = record.envelope
   changes.created.set(key, created)
   changes.writes.set(key, undefined)
-  if (verdict !== undefined) {
-    // A timer has gone on without this message, so a retry must not take it for a replaced one.
-    const plain = { ...record, envelope: { ...record.envelope, payload: { ...message, timer: undefined } } }
-    const cause = [{ _tag: "Die", defect: Codecs.encodeDefectWithStack(verdict.defect) }] as const
-    FinalReplies.fail(layout, changes, plain, reply({ _tag: "Failure", cause }))
-  } else if (message.isAwaited === true) {
-    FinalReplies.write(layout, changes, record, reply({ _tag: "Success", value: JSON.parse(answer) }))
+  if (message.isAwaited === true) {
+    const exit = { _tag: "Success", value: JSON.parse(answer) } as const
+    FinalReplies.write(layout, changes, record, { _tag: "WithExit", id: nextId(), requestId, exit })
   } else if (record.isSingle !== true) changes.writes.set(layout.request(Records.nameOf(record)), undefined)
 }
 

@@ -249,7 +249,8 @@ export class Mailboxes {
     entry.record = record
     entry.modified = modified
     if (entry.state === "held") return this.offer(entry)
-    if (entry.state !== "claimed" || entry.mailbox.reader !== undefined) return
+    if (entry.mailbox.reader !== undefined) return entry.mailbox.reader()
+    if (entry.state !== "claimed") return
     const { ack, envelope: { address, requestId }, interrupt } = record
     if (ack !== undefined && ack.id !== before.ack?.id) {
       const envelope = { _tag: "AckChunk", ...ack, address, requestId } as const

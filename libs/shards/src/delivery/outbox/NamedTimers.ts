@@ -2,7 +2,7 @@
 import { Client } from "@dkv/client"
 import { Clock, Effect, Option } from "effect"
 import { isDeepStrictEqual } from "node:util"
-import { type Message, tag, type Timer } from "../../storage/encoding/Message.ts"
+import { type Message, repeats, tag, type Timer } from "../../storage/encoding/Message.ts"
 import type { Changes } from "../../storage/Changes.ts"
 import { type Address, textOf } from "../../storage/Layout.ts"
 import * as Records from "../../storage/Records.ts"
@@ -14,6 +14,8 @@ import * as Limits from "../../base/Limits.ts"
 interface Pointer {
   readonly requestId: string
   readonly deliverAt: number
+  /** The key, without the prefix, that has listed its last failed tick. */
+  readonly failed?: string | undefined
 }
 
 type Delayed = Outgoing & Pick<Pointer, "deliverAt">
@@ -21,10 +23,10 @@ type Delayed = Outgoing & Pick<Pointer, "deliverAt">
 /** Replaces the timer that the message names. One that repeats keeps its time if it is unchanged, so a program can set it at each start. */
 export const set = Effect.fnUntraced(
   function*(sender: Sender, changes: Changes, delayed: Delayed): Effect.fn.Return<void> {
-    const { cron, everyMillis, name } = delayed.message.timer!
+    const { name } = delayed.message.timer!
     const pointer = yield* read(sender, changes, delayed.address, name)
     if (pointer !== undefined) {
-      if ((cron ?? everyMillis) !== undefined && (yield* isSet(sender, changes, pointer, delayed))) return
+      if (repeats(delayed.message.timer) && (yield* isSet(sender, changes, pointer, delayed))) return
       remove(sender, changes, delayed.address, name, pointer)
     }
     write(sender, changes, delayed)
@@ -51,10 +53,23 @@ export const fire = Effect.fnUntraced(
     if (pointer?.requestId !== requestId) return false
     const deliverAt = next(timer, pointer.deliverAt, yield* Clock.currentTimeMillis)
     if (deliverAt === undefined) changes.writes.set(sender.store.layout.timerName(address, timer.name), undefined)
-    else write(sender, changes, { address, message, deliverAt })
+    else write(sender, changes, { address, message, deliverAt }, pointer.failed)
     return true
   }
 )
+
+/** Notes where the tick of a repeating timer is listed as failed, after `fire`. Returns the same for the last one that has failed. */
+export const noteFailure = (
+  sender: Sender,
+  changes: Changes,
+  address: Address,
+  name: string,
+  failed: string
+): Effect.Effect<string | undefined> =>
+  Effect.map(read(sender, changes, address, name), (pointer) => {
+    changes.writes.set(sender.store.layout.timerName(address, name), Records.encode({ ...pointer, failed }))
+    return pointer?.failed
+  })
 
 /** A handler has cleared its actor. A timer that it has neither set nor cancelled would store that actor again. */
 export const warnOfLeft = Effect.fnUntraced(
@@ -118,8 +133,8 @@ const remove = (
   for (const key of [layout.timerName(address, name), ...keys]) changes.writes.set(key, undefined)
 }
 
-const write = (sender: Sender, changes: Changes, delayed: Delayed): void => {
-  const pointer: Pointer = { requestId: sender.write(changes, delayed).requestId, deliverAt: delayed.deliverAt }
+const write = (sender: Sender, changes: Changes, delayed: Delayed, failed?: string): void => {
+  const pointer: Pointer = { requestId: sender.write(changes, delayed).requestId, deliverAt: delayed.deliverAt, failed }
   changes.writes.set(
     sender.store.layout.timerName(delayed.address, delayed.message.timer!.name),
     Records.encode(pointer)

@@ -19,6 +19,8 @@ export interface Message {
   readonly caller?: string
   /** The step that has sent it with that key. The result is kept for as long as the step may repeat it. */
   readonly step?: StepOfRun
+  /** It was a failed message. So it runs again although its key has an error as its result. */
+  readonly hasFailed?: true
 }
 
 /** Of a timer with a name. It repeats if it has an interval or a cron expression. */
@@ -27,6 +29,8 @@ export interface Timer {
   readonly everyMillis?: number
   readonly cron?: readonly [expression: string, timeZone: string]
 }
+
+export const repeats = (timer: Timer | undefined): timer is Timer => (timer?.cron ?? timer?.everyMillis) !== undefined
 
 /** An error of the user is a result too, because an idempotency key stores it. */
 export interface Outcome {

@@ -46,6 +46,11 @@ const addedLater: ReadonlyArray<string> = [
   "Format.Head.excused",
   "Format.Head.unreached",
   "Format.Row.entries",
+  "Message.Message.hasFailed",
+  "NamedTimers.Pointer.failed",
+  "Records.Finished.ticks",
+  "Records.Notice.remedy",
+  "Records.Notice.status=\"paused\"",
   "dkv/Stray/",
   "dkv/seed"
 ]

@@ -6,6 +6,8 @@ import type { Definition } from "../../http/Shop.ts"
 const Cart = actor("Cart", {
   initial: { count: 0 },
   attempts: 1,
+  // That release has had no other way.
+  deadLetters: true,
   payloads: { add: z.object({ count: z.number() }) },
   calls: {
     add: (self, { count }) => self.state.count += count,
