@@ -1,3 +1,12 @@
 /** Actors and workflows on dkv. */
-export { Actor, ActorError, ActorsError, Commit, DurableStream, PayloadError, Workflows } from "@dkv/runtime"
+export {
+  Actor,
+  ActorError,
+  ActorsError,
+  Commit,
+  DurableStream,
+  IdempotencyError,
+  PayloadError,
+  Workflows
+} from "@dkv/runtime"
 export * as Actors from "./Actors.ts"

@@ -54,7 +54,7 @@ export interface Options extends CallerOptions {
   readonly retention?: {
     /** Messages without a primary key, and their replies. Default 10 minutes. */
     readonly replies?: Duration.Input | undefined
-    /** Messages with a primary key or an idempotency key. After it, the same key is a new message. Default 1 day. */
+    /** Messages with a primary key or an idempotency key. After it, the same key is a new message. Default 7 days. */
     readonly idempotencyKeys?: Duration.Input | undefined
     /** Workflows with all their steps. Default 7 days. */
     readonly workflows?: Duration.Input | undefined

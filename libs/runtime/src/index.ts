@@ -1,6 +1,7 @@
 /** Actors and workflows on dkv. */
 export { ActorError } from "@dkv/shards/base/errors/ActorError"
 export { ActorsError } from "@dkv/shards/base/errors/ActorsError"
+export { IdempotencyError } from "@dkv/shards/base/errors/IdempotencyError"
 export { PayloadError } from "@dkv/shards/base/errors/PayloadError"
 export * as Actors from "./Actors.ts"
 export * as Actor from "./actors/Actor.ts"

@@ -1,6 +1,7 @@
 /** Actors and workflows as async functions. */
 export { ActorError } from "@dkv/shards/base/errors/ActorError"
 export { ActorsError } from "@dkv/shards/base/errors/ActorsError"
+export { IdempotencyError } from "@dkv/shards/base/errors/IdempotencyError"
 export { PayloadError } from "@dkv/shards/base/errors/PayloadError"
 export { nodeListener } from "./Actors.ts"
 export type { Authorize } from "./http/Authorization.ts"

@@ -8,7 +8,7 @@ import { Actor, Commit } from "../src/index.ts"
 import * as Limits from "@dkv/shards/base/Limits"
 import { DkvPersistedQueue } from "../src/persistence.ts"
 import * as Runners from "./Runners.ts"
-import { inVirtualTime } from "./Virtual.ts"
+import { failureOf, inVirtualTime } from "./Virtual.ts"
 
 class TooLittle extends Schema.TaggedError<TooLittle>()("TooLittle", { balance: Schema.Int }) {}
 
@@ -93,7 +93,16 @@ it.effect("an idempotency key repeats the first result, for calls and sends, unt
     yield* run(pay)
     assert.strictEqual(yield* run(ann.Deposit({ amount: 5 }, once)), 5)
     yield* run(Account.send("ann").Deposit({ amount: 5 }, once))
-    assert.strictEqual(yield* run(ann.Deposit({ amount: 7 }, once)), 5)
+    assert.strictEqual(yield* run(ann.Deposit({ amount: 5 }, once)), 5)
+    for (const other of [
+      ann.Deposit({ amount: 7 }, once),
+      ann.Close(undefined, once),
+      Account.send("ann").Close(undefined, once)
+    ]) {
+      assert.match(yield* failureOf(run(Effect.asVoid(other))), /IdempotencyError: .* has not run/)
+    }
+    assert.include(yield* failureOf(run(ann.Close(once as never))), "would be the payload of Close")
+    assert.include(yield* failureOf(run(ann.Deposit({ amount: 1, ...once }))), "drops the idempotencyKey")
     assert.deepStrictEqual(yield* run(pay), new TooLittle({ balance: 0 }))
     yield* Runners.until(keys("finished/"), (all) => all.length === 0)
     assert.isEmpty([...yield* keys("result/"), ...yield* keys("request/"), ...yield* keys("reply/")])

@@ -26,8 +26,8 @@ export const planted: ReadonlyArray<Planted> = [
     name: "ignore a stored result",
     breaks: [rules.twice],
     file: "libs/runtime/src/actors/host/Turn.ts",
-    find: "if (result !== undefined) return",
-    replace: "if (result?.version === 0) return"
+    find: "const result = stored && Client.text(stored.value)",
+    replace: "const result = stored?.version === 0 ? Client.text(stored.value) : undefined"
   },
   {
     name: "let a call overtake a send",

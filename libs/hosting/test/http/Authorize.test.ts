@@ -155,16 +155,14 @@ it("authorize can read the exact body, also when it is asked twice", async () =>
   expect(seen).toEqual([[true, body], [true, body], [false, body]])
 })
 
-it("a repeat gets its result whatever the order of its fields, another payload gets 409, and another call runs", async () => {
+it("a repeat gets its result whatever the order of its fields, and another payload or call gets 409", async () => {
   const { app, ask } = await start({ authorize: () => true })
   const post = (path: string, body: unknown) => ask("", path, body, { "idempotency-key": "k" })
   expect(await post("/call/Cart/one/echo", { a: 1, b: 2 })).toEqual({ a: 1, b: 2 })
   expect(await post("/call/Cart/one/echo", { b: 2, a: 1 })).toEqual({ a: 1, b: 2 })
   expect(await post("/call/Cart/one/echo", { a: 2 })).toBe(409)
-  await app.skip("20 hours")
-  await post("/send/Cart/one/add", 1)
-  // The first result of the key is removed meanwhile.
-  await app.skip("20 hours")
+  expect([await post("/send/Cart/one/add", 1), await post("/call/Cart/one/add", 1)]).toEqual([409, 409])
+  await app.skip("8 days")
   expect(await post("/call/Cart/one/add", 1)).toBe(1)
 })
 

@@ -222,9 +222,9 @@ it.each(seeds)("no user gets or changes what the guard refuses them: seed %i", a
   }
   expect(effects.filter((mark) => !exchanges.some((exchange) => hasCaused(exchange, mark)))).toEqual([])
 
-  // Each key takes effect once for its caller and its call. So no request uses up the key of another call.
+  // Each key takes effect once for its caller and its actor. So no request uses up the key of another caller.
   const messages = exchanges.filter((one) => ["call", "send"].includes(one.route) && allowedOf(one).length > 0)
-  const groups = Map.groupBy(messages, (one, at) => `${one.key ?? at} ${callerOf(one.user)} ${one.path.slice(5)}`)
+  const groups = Map.groupBy(messages, (one, at) => `${one.key ?? at} ${callerOf(one.user)} ${one.path.split("/")[3]}`)
   for (const [name, group] of groups) {
     expect(effects.filter((mark) => group.some((exchange) => hasCaused(exchange, mark))), name).toHaveLength(1)
   }

@@ -18,7 +18,7 @@ it("a key that a step gives to app.call and app.send stays while the run is paus
   )
   const app = await open({ actors: [Wallet], workflows: [Flow] })
   await app.start(Flow, { id: "a" })
-  await app.skip("3 days")
+  await app.skip("10 days")
   isDown = false
   await app.workflows.repair(Flow, "a", { action: "resume" })
   await app.execute(Flow, { id: "a" })

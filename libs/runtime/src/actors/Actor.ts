@@ -41,6 +41,7 @@ import * as Changes from "@dkv/shards/storage/Changes"
 import { isHashed, textOf } from "@dkv/shards/storage/Layout"
 import * as Records from "@dkv/shards/storage/Records"
 import * as ActorClient from "./ActorClient.ts"
+import * as MisplacedOptions from "./MisplacedOptions.ts"
 import * as ActorDefinitions from "./ActorDefinitions.ts"
 import * as OptionChecks from "@dkv/shards/base/OptionChecks"
 import * as ValueText from "@dkv/shards/base/ValueText"
@@ -245,7 +246,7 @@ export const make = <S extends Schema.Top, const Calls extends Rpc.Any>(
     after: (delay) =>
       methods(
         instance.address.entityId,
-        (target, payload, options?: ActorClient.SendOptions) => ActorClient.send(target, payload, { ...options, delay })
+        (target, payload, options?: ActorClient.SendOptions) => send(target, payload, { ...options, delay })
       ),
     timer: (name) => timerOf(instance, name)
   })
@@ -306,8 +307,8 @@ export const make = <S extends Schema.Top, const Calls extends Rpc.Any>(
     { calls, group, definition },
     {
       name,
-      call: (id) => methods(id, ActorClient.call),
-      send: (id) => methods(id, ActorClient.send),
+      call: (id) => methods(id, call),
+      send: (id) => methods(id, send),
       state: (id) =>
         Actors.use((actors) =>
           ActorSteps.read(
@@ -330,6 +331,22 @@ export const make = <S extends Schema.Top, const Calls extends Rpc.Any>(
     }
   )
 }
+
+const call = (target: ActorClient.Target, payload: unknown, options?: ActorClient.CallOptions) =>
+  MisplacedOptions.unless(
+    target,
+    payload,
+    options,
+    ActorClient.dieOfUsedKey(ActorClient.call(target, payload, options))
+  )
+
+const send = (target: ActorClient.Target, payload: unknown, options?: ActorClient.SendOptions) =>
+  MisplacedOptions.unless(
+    target,
+    payload,
+    options,
+    ActorClient.dieOfUsedKey(ActorClient.send(target, payload, options))
+  )
 
 /** A fiber may outlast its handler, and the state then belongs to the next one. */
 const unlessFailed = (change: Effect.Effect<void>): Effect.Effect<void> =>

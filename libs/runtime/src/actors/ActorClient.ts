@@ -6,12 +6,25 @@ import type { Duration } from "effect"
 import { EntityId } from "effect/cluster"
 import { ActorError } from "@dkv/shards/base/errors/ActorError"
 import * as Codecs from "@dkv/shards/storage/encoding/Codecs"
-import { type Message, type Timer, titleOf, type Trace } from "@dkv/shards/storage/encoding/Message"
+import {
+  conflictOf,
+  type Message,
+  type Outcome,
+  type Timer,
+  titleOf,
+  type Trace
+} from "@dkv/shards/storage/encoding/Message"
 import * as Limits from "@dkv/shards/base/Limits"
+import * as CallSites from "@dkv/shards/base/CallSites"
+import { IdempotencyError } from "@dkv/shards/base/errors/IdempotencyError"
+import * as Records from "@dkv/shards/storage/Records"
+import * as Fingerprint from "./Fingerprint.ts"
 import { payloadError } from "@dkv/shards/base/errors/PayloadError"
 import { millisOf } from "@dkv/shards/base/time/Durations"
 import { isFull, untilAnswered } from "@dkv/shards/base/Retries"
 import * as NamedTimers from "@dkv/shards/delivery/outbox/NamedTimers"
+import type { Outgoing } from "@dkv/shards/delivery/outbox/Sender"
+import { resultNameOf, spareNameOf } from "./host/Job.ts"
 import { Actors, type Parts } from "./ActorsService.ts"
 import * as Changes from "@dkv/shards/storage/Changes"
 import type { Address } from "@dkv/shards/storage/Layout"
@@ -23,7 +36,7 @@ import * as Spans from "@dkv/shards/base/Spans"
 import * as Dates from "@dkv/shards/base/time/Dates"
 
 export interface CallOptions {
-  /** Of all calls and sends to one actor with this key, only the first runs. The others get its result. */
+  /** Of all calls and sends to one actor with this key, only the first runs. A repeat gets its result, and another call or payload is refused. */
   readonly idempotencyKey?: string | undefined
   /** Default 30 seconds. */
   readonly timeout?: Duration.Input | undefined
@@ -39,12 +52,22 @@ export interface Target {
   readonly entityId: string
   readonly group: string
   readonly codecs: Codecs.CallCodecs
-  /** The fingerprint that the message carries. */
-  readonly fingerprint?: string | undefined
+  /** The fingerprint of a message with a key. By default it is that of the payload. With null it has none. */
+  readonly fingerprint?: string | null | undefined
 }
 
 /** The idempotency key has the result of a message with another fingerprint. */
-export class KeyIsUsed extends Data.TaggedError("KeyIsUsed") {}
+export class KeyIsUsed extends Data.TaggedError("KeyIsUsed")<{ readonly message: string }> {}
+
+/** For a program, that is a defect: no repeat can mend it. */
+export const dieOfUsedKey = <A, E, R>(effect: Effect.Effect<A, E | KeyIsUsed, R>): Effect.Effect<A, E, R> =>
+  Effect.catch(effect, (error) =>
+    error instanceof KeyIsUsed
+      ? Effect.withFiber((fiber) => {
+        const line = CallSites.lineOf(fiber.getRef(Fingerprint.Written)?.place ?? {})
+        return Effect.die(new IdempotencyError(line === undefined ? error.message : `${line}: ${error.message}`))
+      })
+      : Effect.fail(error))
 
 export const call = (
   target: Target,
@@ -59,7 +82,11 @@ export const call = (
         outgoingOf(target, OriginalPayload.digest(fiber, payload)),
         target.codecs.rpc,
         options.timeout !== undefined,
-        (key) => call(target, payload, { ...options, idempotencyKey: options.idempotencyKey ?? key })
+        // The journal compares the payload of a step, so its key needs no fingerprint.
+        (key) =>
+          options.idempotencyKey === undefined
+            ? call({ ...target, fingerprint: null }, payload, { ...options, idempotencyKey: key })
+            : dieOfUsedKey(call(target, payload, options))
       )
   )
 
@@ -108,9 +135,8 @@ const callTraced = Effect.fnUntraced(function*(target: Target, payload: unknown,
   }
   if ("lost" in answer) return yield* failure(target, new Error(answer.lost))
   if ("defect" in answer) return yield* Effect.die(Codecs.decodeDefect(answer.defect))
-  if (message.fingerprint !== undefined && answer.of !== undefined && answer.of.fingerprint !== message.fingerprint) {
-    return yield* new KeyIsUsed()
-  }
+  const conflict = conflictOf(target, message, answer)
+  if (conflict !== undefined) return yield* new KeyIsUsed({ message: conflict })
   const value = yield* Effect.orDie(target.codecs[answer.isError === true ? "error" : "success"].decode(answer.output))
   return answer.isError === true ? yield* Effect.fail(value) : value
 })
@@ -155,7 +181,7 @@ export const send = (
   target: Target,
   payload: unknown,
   options: SendOptions = {}
-): Effect.Effect<void, ActorError, Actors> =>
+): Effect.Effect<void, ActorError | KeyIsUsed, Actors> =>
   ActorSteps.match(
     () => traced(target, "send", (trace) => sendTraced(target, payload, options, trace)),
     (body, fiber) =>
@@ -164,7 +190,7 @@ export const send = (
 
 const sendTraced = Effect.fnUntraced(function*(target: Target, payload: unknown, options: SendOptions, trace?: Trace) {
   const parts = yield* Actors
-  const { commits, sentTo, sender } = parts
+  const { sentTo, sender } = parts
   const delayMillis = options.delay === undefined ? 0 : yield* delayOf(options.delay)
   const deliverAt = delayMillis === 0 ? undefined : Math.ceil((yield* Clock.currentTimeMillis) + delayMillis)
   const outgoing = {
@@ -192,10 +218,34 @@ const sendTraced = Effect.fnUntraced(function*(target: Target, payload: unknown,
     sentTo.set(name, { key, revision })
     if (sentTo.size > Limits.sentActorsMax) sentTo.delete(sentTo.keys().next().value!)
   })
-  if (transaction === undefined) {
-    yield* Effect.mapError(commits.attempt((changes) => own.moveTo(changes)), (cause) => failure(target, cause))
-  }
+  if (transaction !== undefined) return
+  const conflict = yield* Effect.mapError(commitSend(parts, outgoing, own), (cause) => failure(target, cause))
+  if (conflict !== undefined) return yield* new KeyIsUsed({ message: conflict })
 })
+
+/**
+ * Stores a message, or returns the conflict of its key. The first use of a key costs no read. A conflict with a message that still
+ * waits shows only at the actor, which lists the later one as failed.
+ */
+const commitSend = Effect.fnUntraced(
+  function*({ commits, store: { client, layout } }: Parts, { address, message }: Outgoing, own: Changes.Changes) {
+    if (message.key !== undefined) {
+      const resultKey = layout.result(address, resultNameOf({ message })!)
+      const isFirst = yield* commits.attempt((changes) => {
+        changes.expected.set(resultKey, 0)
+        own.moveTo(changes)
+      })
+      if (isFirst) return undefined
+      const keys = [spareNameOf({ message }), resultNameOf({ message })].filter((name) => name !== undefined)
+      const { kvs } = yield* client.getMany(keys.map((name) => layout.result(address, name)))
+      const [stored] = kvs.flatMap(Option.toArray)
+      const conflict = stored && conflictOf(address, message, Records.decode<Outcome>(stored))
+      if (conflict !== undefined) return conflict
+    }
+    yield* commits.attempt((changes) => own.moveTo(changes))
+    return undefined
+  }
+)
 
 /** When a timer is due first, and how it repeats. */
 export type Plan = (now: number) => Effect.Effect<{ readonly timer: Timer; readonly deliverAt: number }>
@@ -263,39 +313,40 @@ const addressOf = ({ sharding }: Parts, { entityId, entityType, group }: Omit<Ta
   entityId
 })
 
-const messageOf = (
-  { codecs, entityId, fingerprint }: Target,
-  payload: unknown,
-  { idempotencyKey: key }: CallOptions
-): Effect.Effect<Message> =>
-  typeof entityId !== "string" || (key !== undefined && typeof key !== "string")
-    ? Effect.die(new Error("the id of an actor and an idempotencyKey must be texts: convert a number with String()"))
-    : key === ""
-    ? Effect.die(new Error("the idempotencyKey is empty: give each message a key of its own, or leave it out"))
-    : codecs.rpc.payloadSchema.makeEffect(payload).pipe(
-      Effect.catch((issue) =>
-        Effect.die(
-          payloadError(codecs.rpc._tag, issue, new Schema.SchemaError(issue).message)
-        )
-      ),
-      Effect.flatMap(codecs.payload.encode),
-      Effect.flatMap((input) =>
+const messageOf = (target: Target, payload: unknown, { idempotencyKey: key }: CallOptions): Effect.Effect<Message> => {
+  const { codecs, codecs: { rpc: { _tag: name, payloadSchema } }, entityId } = target
+  if (typeof entityId !== "string" || (key !== undefined && typeof key !== "string")) {
+    return Effect.die(
+      new Error("the id of an actor and an idempotencyKey must be texts: convert a number with String()")
+    )
+  }
+  if (key === "") {
+    return Effect.die(new Error("the idempotencyKey is empty: give each message a key of its own, or leave it out"))
+  }
+  const checking = Effect.catch(
+    payloadSchema.makeEffect(payload),
+    (issue) => Effect.die(payloadError(name, issue, new Schema.SchemaError(issue).message))
+  )
+  return Effect.flatMap(
+    checking,
+    (checked) =>
+      Effect.flatMap(codecs.payload.encode(checked), (input) =>
         Effect.withFiber((fiber) => {
           const caller = fiber.getRef(CallingUser)
-          const message = caller === undefined
-            ? { name: codecs.rpc._tag, input }
-            : { name: codecs.rpc._tag, input, caller }
-          if (key === undefined) return Effect.succeed<Message>(message)
+          const message: Message = caller === undefined ? { name, input } : { name, input, caller }
+          if (key === undefined) return Effect.succeed(message)
           const step = repeaterOf(fiber)
-          return Effect.succeed({
-            ...message,
-            key,
-            ...fingerprint !== undefined && { fingerprint },
-            ...step && { step }
-          })
-        })
-      )
-    )
+          const keyed: Message = { ...message, key, ...step && { step } }
+          if (target.fingerprint === null) return Effect.succeed(keyed)
+          const known = target.fingerprint ?? fiber.getRef(Fingerprint.Written)?.fingerprint
+          if (known !== undefined) return Effect.succeed({ ...keyed, fingerprint: known })
+          return Effect.map(
+            OriginalPayload.of(payload, checked, (given) => payloadSchema.makeEffect(given)),
+            (original) => ({ ...keyed, fingerprint: Fingerprint.of(name, original) ?? Fingerprint.of(name, input)! })
+          )
+        }))
+  )
+}
 
 const failure = (target: Target, cause: Error): ActorError =>
   new ActorError({

@@ -60,7 +60,7 @@ export const make = Effect.fnUntraced(
         return Effect.fail(Problem.make("invalid_argument", "a call needs time for its result: use send"))
       }
       const prepared = preparedOf(operation)
-      const fingerprint = prepared && idempotencyKey !== undefined ? HttpValues.fingerprintOf(name, payload) : undefined
+      const fingerprint = idempotencyKey !== undefined ? HttpValues.fingerprintOf(name, payload) : undefined
       const target = { entityType: type, entityId: id, group, codecs: calls.get(name)!, fingerprint }
       return Effect.flatMap(
         prepared ? Effect.succeed(prepared.input) : validators.get(name)!(payload),
@@ -101,7 +101,10 @@ const keyIsUsed = Problem.make(
 )
 
 /** A refusal of the runtime has no cause. A send is one write, so its outcome is that of the write. */
-const problemOf = ({ cause, message }: ActorError): Problem.Problem =>
-  cause instanceof ClusterError.PersistenceError && cause.cause instanceof ClientError
+const problemOf = (error: ActorError | ActorClient.KeyIsUsed): Problem.Problem => {
+  if (error instanceof ActorClient.KeyIsUsed) return keyIsUsed
+  const { cause, message } = error
+  return cause instanceof ClusterError.PersistenceError && cause.cause instanceof ClientError
     ? Problem.ofClient(cause.cause)
     : Problem.make(cause === undefined ? "unavailable" : "deadline_exceeded", message)
+}

@@ -79,7 +79,11 @@ export const actor = <State, Calls, Payloads extends Record<string, Schemas.Stan
   const payloads = new Map<string, Schemas.Standard>(Object.entries(definition.payloads ?? {}))
   DefinitionChecks.known(...Object.keys(calls))(`the actor ${name}, in its payloads,`, definition.payloads)
   const schemaOf = (call: string): Schema.Codec<unknown, unknown> =>
-    payloads.has(call) || (calls[call]?.length ?? 0) > 1 ? Schemas.of(payloads.get(call)) : Caller.undeclaredPayload
+    payloads.has(call)
+      ? Schemas.of(payloads.get(call))
+      : (calls[call]?.length ?? 0) > 1
+      ? Caller.uncheckedPayload
+      : Caller.undeclaredPayload
   const effect = Actor.make(name, {
     state: Schemas.ofState(definition.state),
     initial,

@@ -2,12 +2,15 @@
 import { Effect, type Layer, Predicate, Record, Schema } from "effect"
 import type { DurableDeferred, Workflow } from "effect/workflow"
 import * as ActorDefinitions from "../actors/ActorDefinitions.ts"
+import * as Fingerprint from "../actors/Fingerprint.ts"
+import * as MisplacedOptions from "../actors/MisplacedOptions.ts"
+import * as CallSites from "@dkv/shards/base/CallSites"
 import * as Exits from "@dkv/workflows/journal/Exits"
 import { payloadError } from "@dkv/shards/base/errors/PayloadError"
 import type { Services } from "../actors/ActorsService.ts"
 import * as ActorSteps from "@dkv/workflows/steps/ActorSteps"
 import * as OriginalPayload from "@dkv/workflows/steps/OriginalPayload"
-import type { Perform } from "./Bridge.ts"
+import { current, type Perform } from "./Bridge.ts"
 import * as DefinitionChecks from "./checks/DefinitionChecks.ts"
 import { type Kind, OperationPromise } from "./OperationPromise.ts"
 import { HasLost } from "@dkv/workflows/steps/Children"
@@ -131,15 +134,11 @@ const checkOptions = {
 /** The schema of a call whose handler declares no payload. That may still read one, through a parameter with a default. */
 export const undeclaredPayload: Schema.Codec<unknown, unknown> = Schemas.of()
 
-/** As a payload, an idempotency key would prevent no repeat. */
-const refuseOptionsAsPayload = (name: string, payload: unknown): void => {
-  const fields = Predicate.isObject(payload) ? Object.keys(payload) : []
-  if (fields.length === 0 || !fields.every((field) => ["idempotencyKey", "timeout", "delay"].includes(field))) return
-  throw new Mistake(
-    `${shown(payload)} would be the payload of ${name}. For options, write ${name}(undefined, ${shown(payload)}). ` +
-      "For a payload, give the call a schema"
-  )
-}
+/** The schema of a call whose handler declares a payload, and that has no entry in `payloads`. */
+export const uncheckedPayload: Schema.Codec<unknown, unknown> = Schemas.of()
+
+const declaredBy = (schema: Schema.Top): MisplacedOptions.Declared =>
+  schema === undeclaredPayload || schema === Schema.Void ? "none" : schema === uncheckedPayload ? "any" : "schema"
 
 export const methodsOf = (perform: Perform, actor: AnyActor, methods: object, kind: Exclude<Kind, "wait">): never =>
   Record.map(
@@ -147,13 +146,21 @@ export const methodsOf = (perform: Perform, actor: AnyActor, methods: object, ki
     (method, name) => (payload: unknown, options: unknown) => {
       const schema = ActorDefinitions.of(actor)!.calls.get(name)!.rpc.payloadSchema
       const check = (value: unknown): Any => accepted(name, schema, value)
+      const hasKey = Predicate.hasProperty(options, "idempotencyKey")
+      // The error of a handler or a run reaches an operator, and its stack lacks this line.
+      const place = hasKey && current() !== undefined ? CallSites.capture() : undefined
       return perform(
         Effect.flatMap(check(payload), (copy) => {
           checkOptions[kind](name, options)
-          if (options === undefined && (schema === undeclaredPayload || schema === Schema.Void)) {
-            refuseOptionsAsPayload(name, payload)
-          }
-          return OriginalPayload.provide(method(copy, options), OriginalPayload.of(payload, copy, check))
+          if (options === undefined) MisplacedOptions.refuse(name, declaredBy(schema), payload, copy)
+          const original = OriginalPayload.of(payload, copy, check)
+          const sent = OriginalPayload.provide(method(copy, options), original)
+          if (!hasKey) return sent
+          return Effect.flatMap(
+            original,
+            (written) =>
+              Effect.provideService(sent, Fingerprint.Written, { fingerprint: Fingerprint.of(name, written), place })
+          )
         }),
         kind
       )

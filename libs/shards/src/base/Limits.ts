@@ -117,7 +117,7 @@ export const rewriteMillis = 60_000
 /** How long finished messages are kept by default, by kind. */
 export const retentionMillis = {
   replies: 10 * 60_000,
-  idempotencyKeys: 24 * 3_600_000,
+  idempotencyKeys: 7 * 24 * 3_600_000,
   workflows: 7 * 24 * 3_600_000
 } as const
 

@@ -54,11 +54,12 @@ export interface Stall {
 export const putOff = (call: Call, wait: string): void => call.answer(JSON.stringify({ wait }))
 
 /** The last part of the key that stores the result of a job, if it has one. */
-export const resultNameOf = ({ message: { key } }: Job): string | undefined => key === undefined ? undefined : `=${key}`
+export const resultNameOf = ({ message: { key } }: Pick<Job, "message">): string | undefined =>
+  key === undefined ? undefined : `=${key}`
 
 /**
- * Where the result of a message with a fingerprint goes if another call has used its key. So a guest cannot use up the key of a call
- * that only an admin may make. The first call keeps the plain name, because earlier releases look only there.
+ * Where 0.3.0 has stored the result of a request over HTTP, if another call had used its key. It did so only with `authorize`, which
+ * makes a list of the user and the key.
  */
-export const spareNameOf = ({ message: { fingerprint, key, name } }: Job): string | undefined =>
-  fingerprint === undefined ? undefined : JSON.stringify([name, key])
+export const spareNameOf = ({ message: { key, name } }: Pick<Job, "message">): string | undefined =>
+  key?.startsWith("[") === true ? JSON.stringify([name, key]) : undefined

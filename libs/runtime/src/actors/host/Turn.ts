@@ -2,10 +2,11 @@
 import { Client } from "@dkv/client"
 import { Effect, type Exit, Predicate, Result } from "effect"
 import { ActorError } from "@dkv/shards/base/errors/ActorError"
+import { IdempotencyError } from "@dkv/shards/base/errors/IdempotencyError"
 import { clockOf } from "@dkv/shards/storage/Store"
 import { Blocked } from "@dkv/shards/storage/encoding/Blocked"
 import * as Codecs from "@dkv/shards/storage/encoding/Codecs"
-import { type Outcome, titleOf } from "@dkv/shards/storage/encoding/Message"
+import { conflictOf, type Outcome, titleOf } from "@dkv/shards/storage/encoding/Message"
 import * as Limits from "@dkv/shards/base/Limits"
 import * as FinalReplies from "../../retention/FinalReplies.ts"
 import * as Reserve from "@dkv/shards/storage/space/Reserve"
@@ -83,9 +84,15 @@ const collect = Effect.fnUntraced(function*(setting: Setting, job: Job): Effect.
   const [resultName, stored] = placeOf(job, setting)
   const resultKey = resultName === undefined ? undefined : sender.store.layout.result(address, resultName)
   if (resultKey !== undefined) changes.expected.set(resultKey, stored?.modRevision ?? 0)
-  const isRetried = job.message.hasFailed === true && stored !== undefined && Records.decode<Outcome>(stored).isError
-  const result = isRetried === true ? undefined : stored
-  if (result !== undefined) return end(Client.text(result.value))
+  const result = stored && Client.text(stored.value)
+  if (job._tag === "Sent" && result !== undefined) {
+    const outcome = JSON.parse(result) as Outcome
+    const conflict = conflictOf(address, job.message, outcome)
+    if (conflict !== undefined) {
+      return yield* Effect.tap(fail(job, new IdempotencyError(conflict)), Effect.logWarning(conflict))
+    }
+    if (job.message.hasFailed !== true || outcome.isError !== true) return end(result)
+  } else if (result !== undefined) return end(result)
 
   const { error, keep, outcome } = yield* handle(setting, job, changes)
   const { fingerprint, name } = job.message
@@ -116,15 +123,12 @@ const collect = Effect.fnUntraced(function*(setting: Setting, job: Job): Effect.
     : turnOf(job, new Changes.Changes(), JSON.stringify({ refused: Reserve.refusal }))
 })
 
-/** The name of the result of a job, and what is stored there. A result of an earlier release names no call, and counts for all. */
+/** The name of the result of a job, and what is stored there. */
 const placeOf = (
   job: Job,
   { results: [first, spare] }: Setting
-): readonly [name: string | undefined, stored: Client.KeyValue | undefined] => {
-  const { fingerprint, name } = job.message
-  const holder = first && fingerprint !== undefined ? Records.decode<Outcome>(first).of?.name : undefined
-  return spare !== undefined || (holder ?? name) !== name ? [spareNameOf(job), spare] : [resultNameOf(job), first]
-}
+): readonly [name: string | undefined, stored: Client.KeyValue | undefined] =>
+  spare === undefined ? [resultNameOf(job), first] : [spareNameOf(job), spare]
 
 /** A run that is interrupted to free space needs its compensations. */
 const isUndo = ({ message: { step } }: Job): boolean => step !== undefined && Format.isUndoKey(step[2])

@@ -10,7 +10,7 @@ export interface Message {
   readonly input: unknown
   /** The idempotency key of the user. */
   readonly key?: string
-  /** Of the name and the payload, if `authorize` has allowed a message with a key. Its result is only for the same request. */
+  /** Of the name and the payload, if the message has a key. Its result is only for the same request. */
   readonly fingerprint?: string
   /** Its sender waits for a stored reply. Only callers of layout 1 set it. */
   readonly isAwaited?: boolean
@@ -64,6 +64,17 @@ export const traceOf = (
   traceId === undefined || spanId === undefined
     ? undefined
     : { traceId, spanId, sampled, ...traceState !== undefined && { traceState } }
+
+/** Why a message does not run, if its key has the result of another request. 0.3.0 has stored most results without `of`. */
+export const conflictOf = (entity: Entity, message: Message, { of }: Outcome): string | undefined => {
+  const { fingerprint, key, name } = message
+  if (of === undefined || fingerprint === undefined || of.fingerprint === fingerprint) return undefined
+  const other = of.name === name ? "another payload" : `the call ${of.name}`
+  return `${titleOf(entity, message)} has not run, because its idempotency key ${
+    JSON.stringify(key)
+  } was used for ${other}: ` +
+    "give each request an idempotencyKey of its own"
+}
 
 export const titleOf = ({ entityId, entityType }: Entity, { name }: Pick<Message, "name">): string =>
   `${name} of ${entityType} ${JSON.stringify(entityId)}`
