@@ -152,25 +152,6 @@ it("a field that a stored state lacks is named when it becomes NaN", async () =>
   expect(warnings).toEqual([expect.stringContaining(`"ann" stores NaN in score.points`)])
 })
 
-it.each([[false, 1], [true, 0]])("a clear with cancel = %s names %i timers", async (cancels, count) => {
-  const Account = actor("Account", {
-    initial: 0,
-    calls: {
-      open: (self): Promise<void> => self.timer(Account, "daily digest").every("1 day").digest(),
-      digest: (self) => void self.state++,
-      async close(self): Promise<void> {
-        self.clear()
-        if (cancels) await self.timer(Account, "daily digest").cancel()
-      }
-    }
-  })
-  const app = await open({ actors: [Account], strict: false })
-  await app.call(Account, "ann").open()
-  await app.call(Account, "anna").open()
-  await app.call(Account, "ann").close()
-  expect(warnings.filter((text) => text.includes(`its timer "daily digest" goes on`))).toHaveLength(count)
-})
-
 it("a subclass of Failure keeps its name, and one without a name gets a warning", async () => {
   class Declined extends Failure {
     override readonly name = "Declined"

@@ -83,7 +83,7 @@ export interface Self<A, Calls extends Rpc.Any> {
   /** Read it in a handler. It has the changes of that handler. */
   readonly state: A
   readonly set: (state: A) => Effect.Effect<void>
-  /** Deletes the stored state, and the earlier entries of its streams. The actor has its initial state again. */
+  /** Deletes the stored state and the earlier entries of its streams, and cancels its timers. The actor has its initial state again. */
   readonly clear: Effect.Effect<void>
   /** Durable timers: messages to this actor that arrive after a time. */
   readonly after: (delay: Duration.Input) => Sender<Calls>
@@ -242,11 +242,12 @@ export const make = <S extends Schema.Top, const Calls extends Rpc.Any>(
       return instance.draft
     },
     set: (next) => unlessFailed(Effect.sync(() => instance.set(next))),
-    clear: unlessFailed(instance.clear()),
+    clear: unlessFailed(Effect.andThen(instance.clear(), forgetTimers)),
     after: (delay) =>
       methods(
         instance.address.entityId,
-        (target, payload, options?: ActorClient.SendOptions) => send(target, payload, { ...options, delay })
+        (target, payload, options?: ActorClient.SendOptions) =>
+          send({ ...target, isTimer: true }, payload, { ...options, delay })
       ),
     timer: (name) => timerOf(instance, name)
   })
@@ -347,6 +348,11 @@ const send = (target: ActorClient.Target, payload: unknown, options?: ActorClien
     options,
     ActorClient.dieOfUsedKey(ActorClient.send(target, payload, options))
   )
+
+/** The commit cancels all timers but those that the handler sets from now on. */
+const forgetTimers: Effect.Effect<void> = Effect.map(Changes.current, (changes) => {
+  if (changes?.handler !== undefined) changes.handler.timersSinceClear = new Set()
+})
 
 /** A fiber may outlast its handler, and the state then belongs to the next one. */
 const unlessFailed = (change: Effect.Effect<void>): Effect.Effect<void> =>

@@ -10,6 +10,7 @@ import {
   conflictOf,
   type Message,
   type Outcome,
+  tag,
   type Timer,
   titleOf,
   type Trace
@@ -54,6 +55,8 @@ export interface Target {
   readonly codecs: Codecs.CallCodecs
   /** The fingerprint of a message with a key. By default it is that of the payload. With null it has none. */
   readonly fingerprint?: string | null | undefined
+  /** A delayed message is a timer of the actor. */
+  readonly isTimer?: true
 }
 
 /** The idempotency key has the result of a message with another fingerprint. */
@@ -193,16 +196,17 @@ const sendTraced = Effect.fnUntraced(function*(target: Target, payload: unknown,
   const { sentTo, sender } = parts
   const delayMillis = options.delay === undefined ? 0 : yield* delayOf(options.delay)
   const deliverAt = delayMillis === 0 ? undefined : Math.ceil((yield* Clock.currentTimeMillis) + delayMillis)
-  const outgoing = {
-    address: addressOf(parts, target),
-    message: yield* messageOf(target, payload, options),
-    trace,
-    deliverAt
-  }
+  const given = yield* messageOf(target, payload, options)
+  const message: Message = target.isTimer === true && deliverAt !== undefined ? { ...given, isTimer: true } : given
+  const outgoing = { address: addressOf(parts, target), message, trace, deliverAt }
   const transaction = yield* Changes.current
   if (transaction?.handler !== undefined) transaction.handler.hasSent = true
   if (transaction !== undefined && (yield* Within)?.step.request.kind !== "send") {
-    return void sender.write(transaction, outgoing)
+    const { requestId } = sender.write(transaction, outgoing)
+    transaction.handler?.timersSinceClear?.add(
+      parts.store.layout.request({ requestId, address: outgoing.address, tag })
+    )
+    return
   }
   const own = transaction ?? new Changes.Changes()
   const { key } = sender.write(own, outgoing)

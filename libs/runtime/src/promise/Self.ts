@@ -21,7 +21,7 @@ export interface Self<State> extends Omit<Caller.Caller, "execute" | "state"> {
   readonly id: string
   /** Change it or replace it. It is stored when the handler returns. */
   state: State
-  /** Deletes the stored state, and the earlier entries of its streams. The actor has its initial state again. */
+  /** Deletes the stored state and the earlier entries of its streams, and cancels its timers. The actor has its initial state again. */
   readonly clear: () => void
   /** Aborted when the handler is interrupted, or has ended. */
   readonly signal: AbortSignal
@@ -89,7 +89,6 @@ class Turn implements ActorSelf<unknown> {
   readonly #own: Own
   readonly #bridge: Bridge.Bridge
   #before: unknown
-  #isCleared = false
 
   constructor(type: Type, own: Own, bridge: Bridge.Bridge, clock: Clock.Clock) {
     const caller = Caller.make(bridge.perform)
@@ -118,7 +117,8 @@ class Turn implements ActorSelf<unknown> {
   }
 
   readonly clear = (): void => {
-    this.#isCleared = true
+    // At once, because the timers that the handler sets after it must stay.
+    if (!this.#bridge.isOver) Effect.runSyncWith(this.#bridge.context())(this.#own.clear)
     this.state = ErrorValues.decode(this.#before = this.#type.initial)
   }
 
@@ -152,10 +152,7 @@ class Turn implements ActorSelf<unknown> {
       const text = JSON.stringify(after)
       const isChanged = text !== JSON.stringify(this.#before)
       if (isChanged && text.includes("NaN")) this.#warnOfNaN()
-      return Effect.andThen(
-        this.#isCleared ? this.#own.clear : Effect.void,
-        isChanged ? this.#own.set(ErrorValues.decode(after)) : Effect.void
-      )
+      return isChanged ? this.#own.set(ErrorValues.decode(after)) : Effect.void
     })
   }
 

@@ -13,7 +13,6 @@ export type Kind =
   | "invalid-label"
   | "nameless-failure"
   | "missing-field"
-  | "timer-after-clear"
 
 export interface Breach {
   readonly kind: Kind

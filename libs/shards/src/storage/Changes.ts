@@ -1,6 +1,6 @@
 /** The reads and writes of one commit, while they are collected. */
-import { type Client, Transaction } from "@dkv/client"
-import { Context, Effect, Exit, Option } from "effect"
+import { Client, Transaction } from "@dkv/client"
+import { Context, Effect, Exit, Option, Stream } from "effect"
 import type { Reply } from "effect/cluster"
 import * as Limits from "../base/Limits.ts"
 import { patiently } from "../base/Retries.ts"
@@ -43,6 +43,8 @@ export interface Handler {
   hasFailed: boolean
   fiber: object | undefined
   hasSent: boolean
+  /** Set when it clears its actor: the keys of the timers that it has set since. */
+  timersSinceClear?: Set<string>
   /** Runs before it calls an actor. */
   readonly onCall: () => void
 }
@@ -146,6 +148,20 @@ export class Changes {
       const stored = yield* patiently(client.get(key))
       if (!this.expected.has(key)) this.expected.set(key, Option.getOrUndefined(stored)?.modRevision ?? 0)
       return Option.map(stored, ({ value }) => value)
+    })
+  }
+
+  /** The values below a prefix with these changes. The commit gets no condition, so it is for keys that only this actor adds. */
+  readBelow(client: Client.Client["Service"], prefix: string): Effect.Effect<Map<string, Uint8Array>> {
+    return Effect.gen({ self: this }, function*() {
+      if (this.handler !== undefined) yield* this.handler.settled
+      const stored = yield* patiently(Stream.runCollect(client.stream({ prefix })))
+      const all = new Map(stored.map(({ key, value }) => [Client.keyText(key), value]))
+      for (const [key, value] of this.chain.toReversed().flatMap(({ writes }) => [...writes])) {
+        if (value === undefined) all.delete(key)
+        else if (key.startsWith(prefix)) all.set(key, value)
+      }
+      return all
     })
   }
 

@@ -10,6 +10,7 @@ import { conflictOf, type Outcome, titleOf } from "@dkv/shards/storage/encoding/
 import * as Limits from "@dkv/shards/base/Limits"
 import * as FinalReplies from "../../retention/FinalReplies.ts"
 import * as Reserve from "@dkv/shards/storage/space/Reserve"
+import * as ClearedTimers from "@dkv/shards/delivery/outbox/ClearedTimers"
 import * as NamedTimers from "@dkv/shards/delivery/outbox/NamedTimers"
 import type { Sender } from "@dkv/shards/delivery/outbox/Sender"
 import * as Changes from "@dkv/shards/storage/Changes"
@@ -196,7 +197,8 @@ const handle = Effect.fnUntraced(function*(
   if (instance.isCleared || changes.appended !== undefined) {
     yield* Writing.ofHandler(sender, changes, address, instance.isCleared)
   }
-  if (instance.isCleared) yield* NamedTimers.warnOfLeft(sender, changes, address)
+  const { timersSinceClear } = changes.handler!
+  if (timersSinceClear !== undefined) yield* ClearedTimers.cancel(sender, changes, address, timersSinceClear)
   const { isChanged, keep, text } = yield* instance.end()
   if (isChanged) changes.writes.set(stateKey, text === undefined ? undefined : Buffer.from(text))
   return { outcome: { output: yield* codecs.success.encode(result.success) }, keep }

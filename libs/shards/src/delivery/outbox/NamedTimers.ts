@@ -1,17 +1,15 @@
 /** Timers that can be replaced, cancelled and repeated. Each is a delayed message, and the key of its name points to that message. */
-import { Client } from "@dkv/client"
 import { Clock, Effect, Option } from "effect"
 import { isDeepStrictEqual } from "node:util"
 import { type Message, repeats, tag, type Timer } from "../../storage/encoding/Message.ts"
 import type { Changes } from "../../storage/Changes.ts"
-import { type Address, textOf } from "../../storage/Layout.ts"
+import type { Address } from "../../storage/Layout.ts"
 import * as Records from "../../storage/Records.ts"
 import type { Outgoing, Sender } from "./Sender.ts"
 import * as CronExpressions from "../../base/time/CronExpressions.ts"
-import * as MistakeWarnings from "../../base/MistakeWarnings.ts"
 import * as Limits from "../../base/Limits.ts"
 
-interface Pointer {
+export interface Pointer {
   readonly requestId: string
   readonly deliverAt: number
   /** The key, without the prefix, that has listed its last failed tick. */
@@ -24,6 +22,7 @@ type Delayed = Outgoing & Pick<Pointer, "deliverAt">
 export const set = Effect.fnUntraced(
   function*(sender: Sender, changes: Changes, delayed: Delayed): Effect.fn.Return<void> {
     const { name } = delayed.message.timer!
+    changes.handler?.timersSinceClear?.add(sender.store.layout.timerName(delayed.address, name))
     const pointer = yield* read(sender, changes, delayed.address, name)
     if (pointer !== undefined) {
       if (repeats(delayed.message.timer) && (yield* isSet(sender, changes, pointer, delayed))) return
@@ -71,24 +70,16 @@ export const noteFailure = (
     return pointer?.failed
   })
 
-/** A handler has cleared its actor. A timer that it has neither set nor cancelled would store that actor again. */
-export const warnOfLeft = Effect.fnUntraced(
-  function*({ store: { client, layout } }: Sender, changes: Changes, address: Address) {
-    const prefix = layout.timerName(address, "")
-    // An outage fails the commit anyway.
-    const { kvs } = yield* Effect.orElseSucceed(
-      client.page({ prefix, keysOnly: true, limit: Limits.batchMax }),
-      () => ({ kvs: [] })
-    )
-    const left = kvs.map(({ key }) => Client.keyText(key)).find((key) =>
-      !changes.chain.some(({ writes }) => writes.has(key))
-    )
-    if (left === undefined) return
-    const { entityId, entityType: type } = address
-    const text = `the actor ${type} "${entityId}" is cleared, but its timer "${
-      textOf(left.slice(prefix.length))
-    }" goes on: cancel it in that handler`
-    MistakeWarnings.report(yield* Effect.context<never>(), { kind: "timer-after-clear", type, text })
+/** Cancels all timers of an actor but those with these keys. Beyond a batch, it removes only their names, so `fire` drops them. */
+export const cancelAll = Effect.fnUntraced(
+  function*(sender: Sender, changes: Changes, address: Address, kept: ReadonlySet<string>): Effect.fn.Return<void> {
+    const all = yield* changes.readBelow(sender.store.client, sender.store.layout.timerName(address, ""))
+    let count = 0
+    for (const [key, value] of all) {
+      if (kept.has(key)) continue
+      changes.writes.set(key, undefined)
+      if (count++ < Limits.batchMax) removeMessage(sender, changes, address, Records.decode<Pointer>({ value }))
+    }
   }
 )
 
@@ -121,16 +112,21 @@ const isSet = Effect.fnUntraced(
   }
 )
 
-const remove = (
+const remove = (sender: Sender, changes: Changes, address: Address, name: string, pointer: Pointer): void => {
+  changes.writes.set(sender.store.layout.timerName(address, name), undefined)
+  removeMessage(sender, changes, address, pointer)
+}
+
+export const removeMessage = (
   { store: { layout } }: Sender,
-  changes: Changes,
+  { writes }: Changes,
   address: Address,
-  name: string,
-  pointer: Pointer
+  { deliverAt, requestId }: Pointer
 ): void => {
-  const request = { requestId: pointer.requestId, address, tag }
-  const keys = [layout.request(request), layout.timer(request, pointer.deliverAt), layout.pending(request)]
-  for (const key of [layout.timerName(address, name), ...keys]) changes.writes.set(key, undefined)
+  const request = { requestId, address, tag }
+  for (const key of [layout.request(request), layout.timer(request, deliverAt), layout.pending(request)]) {
+    writes.set(key, undefined)
+  }
 }
 
 const write = (sender: Sender, changes: Changes, delayed: Delayed, failed?: string): void => {

@@ -15,6 +15,8 @@ export interface Message {
   /** Its sender waits for a stored reply. Only callers of layout 1 set it. */
   readonly isAwaited?: boolean
   readonly timer?: Timer
+  /** It is a timer without a name. */
+  readonly isTimer?: true
   /** The user for whom it was sent. */
   readonly caller?: string
   /** The step that has sent it with that key. The result is kept for as long as the step may repeat it. */

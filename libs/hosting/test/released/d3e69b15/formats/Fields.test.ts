@@ -47,6 +47,7 @@ const addedLater: ReadonlyArray<string> = [
   "Format.Head.unreached",
   "Format.Row.entries",
   "Message.Message.hasFailed",
+  "Message.Message.isTimer",
   "NamedTimers.Pointer.failed",
   "Records.Finished.ticks",
   "Records.Notice.remedy",
