@@ -7,6 +7,7 @@ import { EntityId } from "effect/cluster"
 import { ActorError } from "@dkv/shards/base/errors/ActorError"
 import * as Codecs from "@dkv/shards/storage/encoding/Codecs"
 import {
+  type Answer,
   conflictOf,
   type Message,
   type Outcome,
@@ -25,10 +26,12 @@ import { millisOf } from "@dkv/shards/base/time/Durations"
 import { isFull, untilAnswered } from "@dkv/shards/base/Retries"
 import * as NamedTimers from "@dkv/shards/delivery/outbox/NamedTimers"
 import type { Outgoing } from "@dkv/shards/delivery/outbox/Sender"
-import { resultNameOf, spareNameOf } from "./host/Job.ts"
+import type { Lost } from "./calls/Channel.ts"
+import * as DerivedKeys from "./DerivedKeys.ts"
+import { resultKeysOf } from "./host/Job.ts"
 import { Actors, type Parts } from "./ActorsService.ts"
 import * as Changes from "@dkv/shards/storage/Changes"
-import type { Address } from "@dkv/shards/storage/Layout"
+import type { Address, Entity } from "@dkv/shards/storage/Layout"
 import { repeaterOf, Within } from "@dkv/workflows/body/Task"
 import * as ActorSteps from "@dkv/workflows/steps/ActorSteps"
 import * as OriginalPayload from "@dkv/workflows/steps/OriginalPayload"
@@ -106,7 +109,8 @@ const callTraced = Effect.fnUntraced(function*(target: Target, payload: unknown,
   const parts = yield* Actors
   const timeoutMillis = options.timeout === undefined ? Limits.callMillis : yield* millis("timeout", options.timeout)
   const deadline = (yield* Monotonic.now) + timeoutMillis
-  const message = yield* messageOf(target, payload, options)
+  const attempt = options.idempotencyKey === undefined ? yield* DerivedKeys.current : undefined
+  const message = yield* messageOf(target, payload, options, attempt)
   const changes = yield* Changes.current
   const handler = changes?.handler
   const isOwn = handler?.address.entityId === target.entityId && handler.address.entityType === target.entityType
@@ -131,7 +135,9 @@ const callTraced = Effect.fnUntraced(function*(target: Target, payload: unknown,
       "a message that this process has sent to the actor before is not handled yet: see dkvctl actors blocked, and slow"
     )
   }
-  const answer = yield* parts.router.call({ address: addressOf(parts, target), message, trace, deadline })
+  const address = addressOf(parts, target)
+  const ask = (message: Message) => parts.router.call({ address, message, trace, deadline })
+  const answer = yield* attempt === undefined ? ask(message) : attempt.withKey(target, message, ask, hasCommitted)
   if ("wait" in answer) return yield* late(answer.wait)
   if ("refused" in answer) {
     return yield* new ActorError({ message: `${titleOf(target, message)} was refused: ${answer.refused}` })
@@ -143,6 +149,10 @@ const callTraced = Effect.fnUntraced(function*(target: Target, payload: unknown,
   const value = yield* Effect.orDie(target.codecs[answer.isError === true ? "error" : "success"].decode(answer.output))
   return answer.isError === true ? yield* Effect.fail(value) : value
 })
+
+/** An answer without `of` is that of a call that has changed nothing. */
+const hasCommitted = (answer: Answer | Lost, { fingerprint }: Message): boolean =>
+  "of" in answer && answer.of?.fingerprint === fingerprint
 
 export const ownCall = "a handler calls its own actor, which handles one message at a time: use send, or a function"
 
@@ -193,63 +203,63 @@ export const send = (
 
 const sendTraced = Effect.fnUntraced(function*(target: Target, payload: unknown, options: SendOptions, trace?: Trace) {
   const parts = yield* Actors
-  const { sentTo, sender } = parts
   const delayMillis = options.delay === undefined ? 0 : yield* delayOf(options.delay)
   const deliverAt = delayMillis === 0 ? undefined : Math.ceil((yield* Clock.currentTimeMillis) + delayMillis)
-  const given = yield* messageOf(target, payload, options)
+  const transaction = yield* Changes.current
+  // A message that is part of a commit is sent once without a key.
+  const attempt = options.idempotencyKey === undefined && transaction === undefined
+    ? yield* DerivedKeys.current
+    : undefined
+  const given = yield* messageOf(target, payload, options, attempt)
   const message: Message = target.isTimer === true && deliverAt !== undefined ? { ...given, isTimer: true } : given
   const outgoing = { address: addressOf(parts, target), message, trace, deliverAt }
-  const transaction = yield* Changes.current
-  if (transaction?.handler !== undefined) transaction.handler.hasSent = true
-  if (transaction !== undefined && (yield* Within)?.step.request.kind !== "send") {
-    const { requestId } = sender.write(transaction, outgoing)
-    transaction.handler?.timersSinceClear?.add(
-      parts.store.layout.request({ requestId, address: outgoing.address, tag })
-    )
-    return
+  if (transaction === undefined) {
+    const store = (message: Message) => sendAlone(parts, target, { ...outgoing, message })
+    return yield* attempt === undefined ? store(message) : attempt.withKey(target, message, store, () => true)
   }
-  const own = transaction ?? new Changes.Changes()
-  const { key } = sender.write(own, outgoing)
-  if (transaction === undefined && !(yield* sender.reserve.forNewWork(own.size.bytes))) {
-    return yield* new ActorError({
-      message: `${titleOf(target, outgoing.message)} was not stored: ${yield* sender.reserve.explain}`
-    })
-  }
-  own.onCommit.push((revision) => {
-    const name = nameOf(target)
-    if (deliverAt !== undefined || revision < (sentTo.get(name)?.revision ?? 0)) return
+  if (transaction.handler !== undefined) transaction.handler.hasSent = true
+  if ((yield* Within)?.step.request.kind === "send") return writeInOrder(parts, transaction, outgoing)
+  const { requestId } = parts.sender.write(transaction, outgoing)
+  transaction.handler?.timersSinceClear?.add(parts.store.layout.request({ requestId, address: outgoing.address, tag }))
+})
+
+/** Adds a message to a commit, and notes it for `afterSends`. */
+const writeInOrder = ({ sender, sentTo }: Parts, changes: Changes.Changes, outgoing: Outgoing): void => {
+  const { key } = sender.write(changes, outgoing)
+  changes.onCommit.push((revision) => {
+    const name = nameOf(outgoing.address)
+    if (outgoing.deliverAt !== undefined || revision < (sentTo.get(name)?.revision ?? 0)) return
     sentTo.delete(name)
     sentTo.set(name, { key, revision })
     if (sentTo.size > Limits.sentActorsMax) sentTo.delete(sentTo.keys().next().value!)
   })
-  if (transaction !== undefined) return
-  const conflict = yield* Effect.mapError(commitSend(parts, outgoing, own), (cause) => failure(target, cause))
-  if (conflict !== undefined) return yield* new KeyIsUsed({ message: conflict })
-})
+}
 
 /**
- * Stores a message, or returns the conflict of its key. The first use of a key costs no read. A conflict with a message that still
- * waits shows only at the actor, which lists the later one as failed.
+ * Stores a message in a commit of its own. The first use of a key costs no read. A conflict with a message that still waits shows only
+ * at the actor, which lists the later one as failed.
  */
-const commitSend = Effect.fnUntraced(
-  function*({ commits, store: { client, layout } }: Parts, { address, message }: Outgoing, own: Changes.Changes) {
-    if (message.key !== undefined) {
-      const resultKey = layout.result(address, resultNameOf({ message })!)
-      const isFirst = yield* commits.attempt((changes) => {
-        changes.expected.set(resultKey, 0)
-        own.moveTo(changes)
-      })
-      if (isFirst) return undefined
-      const keys = [spareNameOf({ message }), resultNameOf({ message })].filter((name) => name !== undefined)
-      const { kvs } = yield* client.getMany(keys.map((name) => layout.result(address, name)))
-      const [stored] = kvs.flatMap(Option.toArray)
-      const conflict = stored && conflictOf(address, message, Records.decode<Outcome>(stored))
-      if (conflict !== undefined) return conflict
-    }
-    yield* commits.attempt((changes) => own.moveTo(changes))
-    return undefined
+const sendAlone = Effect.fnUntraced(function*(parts: Parts, target: Target, outgoing: Outgoing) {
+  const { commits, sender: { reserve }, store: { client, layout } } = parts
+  const { address, message } = outgoing
+  const own = new Changes.Changes()
+  writeInOrder(parts, own, outgoing)
+  if (!(yield* reserve.forNewWork(own.size.bytes))) {
+    return yield* new ActorError({ message: `${titleOf(target, message)} was not stored: ${yield* reserve.explain}` })
   }
-)
+  const orFailure = Effect.mapError((cause: Error) => failure(target, cause))
+  const commitWithout = (keys: ReadonlyArray<string>) =>
+    orFailure(commits.attempt((changes) => {
+      for (const key of keys) changes.expected.set(key, 0)
+      own.moveTo(changes)
+    }))
+  const resultKeys = resultKeysOf(layout, address, outgoing)
+  if (yield* commitWithout(resultKeys)) return
+  const stored = (yield* orFailure(client.getMany(resultKeys))).kvs.flatMap(Option.toArray).at(-1)
+  const conflict = stored && conflictOf(address, message, Records.decode<Outcome>(stored))
+  if (conflict !== undefined) return yield* new KeyIsUsed({ message: conflict })
+  yield* commitWithout([])
+})
 
 /** When a timer is due first, and how it repeats. */
 export type Plan = (now: number) => Effect.Effect<{ readonly timer: Timer; readonly deliverAt: number }>
@@ -309,7 +319,7 @@ const traced = <A, E, R>(
       )
   )
 
-const nameOf = ({ entityId, entityType }: Target): string => `${entityType.length}:${entityType}${entityId}`
+const nameOf = ({ entityId, entityType }: Entity): string => `${entityType.length}:${entityType}${entityId}`
 
 const addressOf = ({ sharding }: Parts, { entityId, entityType, group }: Omit<Target, "codecs">): Address => ({
   shardId: { group, id: sharding.getShardId(EntityId.make(entityId), group).id },
@@ -317,7 +327,13 @@ const addressOf = ({ sharding }: Parts, { entityId, entityType, group }: Omit<Ta
   entityId
 })
 
-const messageOf = (target: Target, payload: unknown, { idempotencyKey: key }: CallOptions): Effect.Effect<Message> => {
+/** Within an `attempt`, it has a fingerprint, from which its key is derived. */
+const messageOf = (
+  target: Target,
+  payload: unknown,
+  { idempotencyKey: key }: CallOptions,
+  attempt?: DerivedKeys.Attempt
+): Effect.Effect<Message> => {
   const { codecs, codecs: { rpc: { _tag: name, payloadSchema } }, entityId } = target
   if (typeof entityId !== "string" || (key !== undefined && typeof key !== "string")) {
     return Effect.die(
@@ -338,9 +354,9 @@ const messageOf = (target: Target, payload: unknown, { idempotencyKey: key }: Ca
         Effect.withFiber((fiber) => {
           const caller = fiber.getRef(CallingUser)
           const message: Message = caller === undefined ? { name, input } : { name, input, caller }
-          if (key === undefined) return Effect.succeed(message)
+          if (key === undefined && attempt === undefined) return Effect.succeed(message)
           const step = repeaterOf(fiber)
-          const keyed: Message = { ...message, key, ...step && { step } }
+          const keyed: Message = key === undefined ? message : { ...message, key, ...step && { step } }
           if (target.fingerprint === null) return Effect.succeed(keyed)
           const known = target.fingerprint ?? fiber.getRef(Fingerprint.Written)?.fingerprint
           if (known !== undefined) return Effect.succeed({ ...keyed, fingerprint: known })

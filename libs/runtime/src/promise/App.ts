@@ -25,6 +25,7 @@ import * as DefinitionChecks from "./checks/DefinitionChecks.ts"
 import type { StreamType } from "./Stream.ts"
 import * as OpenTelemetry from "@dkv/shards/base/OpenTelemetry"
 import * as CallerIdentity from "../actors/CallerIdentity.ts"
+import * as DerivedKeys from "../actors/DerivedKeys.ts"
 import * as Logging from "./Logging.ts"
 import * as HotReload from "./HotReload.ts"
 import * as DefinitionLists from "./checks/DefinitionLists.ts"
@@ -192,8 +193,13 @@ const performerOf = (
 
 const withAttempt = <R>(services: Context.Context<R>): Context.Context<R> => {
   const bridge = current()
-  const job = bridge?.isOver === false ? Context.get(bridge.context(), Within) : undefined
-  return job === undefined ? services : Context.add(services, Around, job)
+  if (bridge?.isOver !== false) return services
+  const own = bridge.context()
+  return Context.add(
+    Context.add(services, Around, Context.get(own, Within)),
+    DerivedKeys.Around,
+    DerivedKeys.attemptIn(own)
+  )
 }
 
 /** @param closed ends when the application has closed. */

@@ -1,7 +1,8 @@
 /** What an application, a handler and a workflow can all do. Each method takes the definitions of both styles. */
-import { Effect, type Layer, Predicate, Record, Schema } from "effect"
+import { Context, Effect, type Layer, Predicate, Record, Schema } from "effect"
 import type { DurableDeferred, Workflow } from "effect/workflow"
 import * as ActorDefinitions from "../actors/ActorDefinitions.ts"
+import * as DerivedKeys from "../actors/DerivedKeys.ts"
 import * as Fingerprint from "../actors/Fingerprint.ts"
 import * as MisplacedOptions from "../actors/MisplacedOptions.ts"
 import * as CallSites from "@dkv/shards/base/CallSites"
@@ -10,7 +11,8 @@ import { payloadError } from "@dkv/shards/base/errors/PayloadError"
 import type { Services } from "../actors/ActorsService.ts"
 import * as ActorSteps from "@dkv/workflows/steps/ActorSteps"
 import * as OriginalPayload from "@dkv/workflows/steps/OriginalPayload"
-import { current, type Perform } from "./Bridge.ts"
+import * as Changes from "@dkv/shards/storage/Changes"
+import { type Bridge, current, type Perform } from "./Bridge.ts"
 import * as DefinitionChecks from "./checks/DefinitionChecks.ts"
 import { type Kind, OperationPromise } from "./OperationPromise.ts"
 import { HasLost } from "@dkv/workflows/steps/Children"
@@ -140,15 +142,25 @@ export const uncheckedPayload: Schema.Codec<unknown, unknown> = Schemas.of()
 const declaredBy = (schema: Schema.Top): MisplacedOptions.Declared =>
   schema === undeclaredPayload || schema === Schema.Void ? "none" : schema === uncheckedPayload ? "any" : "schema"
 
+/** A message that is part of a commit gets none. */
+const derivesKey = (bridge: Bridge | undefined, perform: Perform, kind: Kind): boolean => {
+  if (bridge === undefined) return false
+  const context = bridge.context()
+  const isInCommit = kind === "message" && perform === bridge.perform &&
+    Context.get(context, Changes.Current) !== undefined
+  return !isInCommit && DerivedKeys.attemptIn(context) !== undefined
+}
+
 export const methodsOf = (perform: Perform, actor: AnyActor, methods: object, kind: Exclude<Kind, "wait">): never =>
   Record.map(
     methods as Record<string, (payload: unknown, options: unknown) => Any>,
     (method, name) => (payload: unknown, options: unknown) => {
       const schema = ActorDefinitions.of(actor)!.calls.get(name)!.rpc.payloadSchema
       const check = (value: unknown): Any => accepted(name, schema, value)
-      const hasKey = Predicate.hasProperty(options, "idempotencyKey")
+      const bridge = current()
+      const hasKey = Predicate.hasProperty(options, "idempotencyKey") || derivesKey(bridge, perform, kind)
       // The error of a handler or a run reaches an operator, and its stack lacks this line.
-      const place = hasKey && current() !== undefined ? CallSites.capture() : undefined
+      const place = hasKey && bridge !== undefined ? CallSites.capture() : undefined
       return perform(
         Effect.flatMap(check(payload), (copy) => {
           checkOptions[kind](name, options)

@@ -1,7 +1,7 @@
 /** Removes finished messages and workflows when their time is over. They are listed by kind in the order of their ends. */
 import { Client, type ClientError, Transaction } from "@dkv/client"
 import { Monotonic } from "@dkv/protocol"
-import { Array as Arr, Effect, Stream } from "effect"
+import { Array as Arr, Effect, Option, Stream } from "effect"
 import * as Limits from "@dkv/shards/base/Limits"
 import { persistently } from "@dkv/shards/base/Retries"
 import * as ShardLocks from "@dkv/shards/placement/ShardLocks"
@@ -138,13 +138,12 @@ const pause = Effect.fnUntraced(function*(
   yield* dueAt === Infinity ? put : Effect.raceFirst(put, until(dueAt))
 })
 
-/** The same as `remove`. But a result whose step may repeat its call is listed again at `relistAt`, or else stays where it is. */
+/** The same as `remove`. But a result whose step or message may repeat its call is listed again at `relistAt`, or else stays where it is. */
 const removeUnneeded = Effect.fnUntraced(
   function*(store: Store, commits: Commits, all: ReadonlyArray<Client.KeyValue>, relistAt?: number) {
-    const needed = yield* Effect.filter(all, (finished) => {
-      const { step } = Records.decode<Records.Finished>(finished)
-      return step === undefined ? Effect.succeed(false) : Removal.mayRepeat(store, step)
-    }, { concurrency: Limits.batchMax })
+    const needed = yield* Effect.filter(all, (finished) => mayRepeat(store, Records.decode(finished)), {
+      concurrency: Limits.batchMax
+    })
     if (needed.length > 0 && relistAt !== undefined) {
       yield* commits.attempt(({ writes }) => {
         for (const finished of needed) {
@@ -155,6 +154,14 @@ const removeUnneeded = Effect.fnUntraced(
       })
     }
     return yield* remove(store, all.filter((finished) => !needed.includes(finished)))
+  }
+)
+
+const mayRepeat = Effect.fnUntraced(
+  function*(store: Store, { heldBy, step }: Records.Finished): Effect.fn.Return<boolean, ClientError> {
+    if (step !== undefined && (yield* Removal.mayRepeat(store, step))) return true
+    if (heldBy === undefined) return false
+    return (yield* store.client.getMany(heldBy.map((key) => store.layout.prefix + key))).kvs.some(Option.isSome)
   }
 )
 

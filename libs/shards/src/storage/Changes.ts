@@ -5,7 +5,7 @@ import type { Reply } from "effect/cluster"
 import * as Limits from "../base/Limits.ts"
 import { patiently } from "../base/Retries.ts"
 import type { Entity } from "./Layout.ts"
-import type { Range } from "./Records.ts"
+import type { Finished, Range } from "./Records.ts"
 import { ranks } from "./space/Thresholds.ts"
 
 /** A request that is written unless its primary key exists at the commit. */
@@ -32,10 +32,17 @@ export interface Optional {
   hasSucceeded: boolean
 }
 
+/** Work that may run again. Its `id` is the same in all attempts. The other fields keep the results of its calls until it has ended. */
+export interface Source extends Pick<Finished, "step" | "heldBy"> {
+  readonly id: string
+}
+
 /** The handler of an actor. Mutable. */
 export interface Handler {
   readonly address: Entity
   readonly caller?: string | undefined
+  /** A call without a key has none. */
+  readonly source?: (() => Source) | undefined
   /** Waits until the earlier handlers of the actor have committed. */
   readonly settled: Effect.Effect<void>
   /** It has read or written a key that other actors may use too. */

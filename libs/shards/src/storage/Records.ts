@@ -34,6 +34,8 @@ export interface Finished {
   readonly keys: readonly [string, ...ReadonlyArray<string>]
   readonly revision?: number
   readonly step?: StepOfRun | undefined
+  /** It stays while one of these keys exists: those of a message whose handler may repeat the call. */
+  readonly heldBy?: ReadonlyArray<string> | undefined
   /** The failed ticks of a repeating timer that this failed message stands for. */
   readonly ticks?: number
 }

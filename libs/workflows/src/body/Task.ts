@@ -135,7 +135,7 @@ export const repeaterOf = (fiber: Fiber.Fiber<unknown, unknown>): StepOfRun | un
   return job && stepOf(job)
 }
 
-const stepOf = ({ state: { journal: { head, start } }, step }: Job): StepOfRun => {
+export const stepOf = ({ state: { journal: { head, start } }, step }: Job): StepOfRun => {
   const { entityId, entityType } = start!.envelope.address
   return [entityType, entityId, step.key, head?.generation ?? 0]
 }

@@ -23,7 +23,7 @@ import { listIsFull } from "./FailedMessages.ts"
 import * as PausedInboxes from "./PausedInboxes.ts"
 import type { GroupCommit, Verdict } from "@dkv/shards/storage/GroupCommit"
 import { type Behaviour, Instance } from "./Instance.ts"
-import { type Job, putOff, resultNameOf, type Sent, spareNameOf } from "./Job.ts"
+import { type Job, putOff, resultKeysOf, resultNameOf, type Sent } from "./Job.ts"
 import { isOver, JobQueue } from "./JobQueue.ts"
 import type { Load } from "./ReadBatches.ts"
 import type { PoisonMessages } from "./PoisonMessages.ts"
@@ -198,6 +198,8 @@ export class Activation implements Owner {
     if (job.message.name === this.slowCall || this.shared.suspects.holdsBack(job, this)) return false
     if (turns.length === 0) return true
     const result = resultNameOf(job)
+    const { alias } = job.message
+    if (alias !== undefined && turns.some((turn) => turn.job.message.alias === alias)) return false
     return behaviour?.runsAhead === true && behaviour === this.instance?.behaviour && !this.instance.isAbandoned &&
       this.doubtful === 0 &&
       turns.length < Limits.aheadMax && bytes < Limits.commitBytesMax && (job._tag === "Call" || !job.isSuspect) &&
@@ -212,8 +214,7 @@ export class Activation implements Owner {
     const entry = job._tag === "Sent" && this.doubtful > 0 ? job.entry : undefined
     this.loaded = undefined
     if (name === undefined && state === undefined && entry === undefined) return false
-    const results = [name, spareNameOf(job)].filter((one) => one !== undefined)
-      .map((one) => sender.store.layout.result(this.address, one))
+    const results = resultKeysOf(sender.store.layout, this.address, job)
     const { failures } = this
     this.waits++
     load([state, ...results, entry?.key].filter((key) => key !== undefined), (found) => {

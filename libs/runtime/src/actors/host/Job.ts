@@ -2,7 +2,7 @@
 import type { Effect } from "effect"
 import type { Message, Trace } from "@dkv/shards/storage/encoding/Message"
 import type { InboxEntry } from "@dkv/shards/delivery/inbox/Mailboxes"
-import type { Address } from "@dkv/shards/storage/Layout"
+import type { Address, Layout } from "@dkv/shards/storage/Layout"
 import type { CallReceipts } from "@dkv/shards/storage/CallReceipts"
 
 export type Job = Call | Sent
@@ -58,8 +58,16 @@ export const resultNameOf = ({ message: { key } }: Pick<Job, "message">): string
   key === undefined ? undefined : `=${key}`
 
 /**
- * Where 0.3.0 has stored the result of a request over HTTP, if another call had used its key. It did so only with `authorize`, which
- * makes a list of the user and the key.
+ * Where else its result may be. That is the alias of a derived key. And 0.3.0 has stored the result of a request over HTTP elsewhere
+ * if another call had used its key. It did so only with `authorize`, which makes a list of the user and the key.
  */
-export const spareNameOf = ({ message: { key, name } }: Pick<Job, "message">): string | undefined =>
-  key?.startsWith("[") === true ? JSON.stringify([name, key]) : undefined
+const spareNameOf = ({ message: { alias, key, name } }: Pick<Job, "message">): string | undefined =>
+  alias ?? (key?.startsWith("[") === true ? JSON.stringify([name, key]) : undefined)
+
+/** The keys of `resultNameOf` and `spareNameOf`, as far as it has them. */
+export const resultKeysOf = (layout: Layout, address: Address, job: Pick<Job, "message">): Array<string> =>
+  job.message.key === undefined
+    ? []
+    : [resultNameOf(job), spareNameOf(job)].filter((name) => name !== undefined).map((name) =>
+      layout.result(address, name)
+    )

@@ -3,7 +3,6 @@ import { Client } from "@dkv/client"
 import { Effect, type Exit, Predicate, Result } from "effect"
 import { ActorError } from "@dkv/shards/base/errors/ActorError"
 import { IdempotencyError } from "@dkv/shards/base/errors/IdempotencyError"
-import { clockOf } from "@dkv/shards/storage/Store"
 import { Blocked } from "@dkv/shards/storage/encoding/Blocked"
 import * as Codecs from "@dkv/shards/storage/encoding/Codecs"
 import { conflictOf, type Outcome, titleOf } from "@dkv/shards/storage/encoding/Message"
@@ -17,7 +16,9 @@ import * as Changes from "@dkv/shards/storage/Changes"
 import { replyTooLarge } from "@dkv/shards/storage/Commits"
 import * as Records from "@dkv/shards/storage/Records"
 import type { Instance } from "./Instance.ts"
-import { type Call, type Job, resultNameOf, type Sent, spareNameOf } from "./Job.ts"
+import { type Call, type Job, resultKeysOf, resultNameOf, type Sent } from "./Job.ts"
+import * as KeyedResults from "./KeyedResults.ts"
+import * as DerivedKeys from "../DerivedKeys.ts"
 import * as Writing from "@dkv/shards/streams/Writing"
 import * as Spans from "@dkv/shards/base/Spans"
 import * as FailedMessages from "./FailedMessages.ts"
@@ -38,7 +39,7 @@ export interface Setting extends Pick<Changes.Handler, "settled" | "onCall"> {
   readonly sender: Sender
   readonly instance: Instance
   readonly stateKey: string
-  /** The keys of `resultNameOf` and `spareNameOf`. */
+  /** What the store has at `resultKeysOf`. */
   readonly results: ReadonlyArray<Client.KeyValue | undefined>
 }
 
@@ -63,6 +64,9 @@ const collect = Effect.fnUntraced(function*(setting: Setting, job: Job): Effect.
   const changes = new Changes.Changes(undefined, {
     address,
     caller: job.message.caller,
+    source: job._tag === "Call" && job.message.key === undefined
+      ? undefined
+      : () => KeyedResults.sourceOf(sender.store.layout, address, job),
     settled,
     usesOtherKeys: false,
     hasFailed: false,
@@ -82,9 +86,8 @@ const collect = Effect.fnUntraced(function*(setting: Setting, job: Job): Effect.
     }
     if (job.verdict !== undefined) return yield* fail(job, job.verdict.defect)
   }
-  const [resultName, stored] = placeOf(job, setting)
-  const resultKey = resultName === undefined ? undefined : sender.store.layout.result(address, resultName)
-  if (resultKey !== undefined) changes.expected.set(resultKey, stored?.modRevision ?? 0)
+  const found = { keys: resultKeysOf(sender.store.layout, address, job), stored: setting.results }
+  const stored = KeyedResults.expect(changes, found)
   const result = stored && Client.text(stored.value)
   if (job._tag === "Sent" && result !== undefined) {
     const outcome = JSON.parse(result) as Outcome
@@ -96,21 +99,17 @@ const collect = Effect.fnUntraced(function*(setting: Setting, job: Job): Effect.
   } else if (result !== undefined) return end(result)
 
   const { error, keep, outcome } = yield* handle(setting, job, changes)
-  const { fingerprint, name } = job.message
-  const answer = JSON.stringify(fingerprint === undefined ? outcome : { ...outcome, of: { name, fingerprint } })
-  const isStored = changes.hasWrites || resultKey !== undefined || job._tag === "Sent"
+  const { alias, fingerprint, key, name } = job.message
+  const isUnchanged = alias !== undefined && job._tag === "Call" && !changes.hasWrites &&
+    !DerivedKeys.hasCommitted(changes.handler!)
+  const hasResult = key !== undefined && !isUnchanged
+  const answer = JSON.stringify(
+    !hasResult || fingerprint === undefined ? outcome : { ...outcome, of: { name, fingerprint } }
+  )
+  const isStored = changes.hasWrites || hasResult || job._tag === "Sent"
   const bytes = Buffer.byteLength(answer)
   if (bytes > (isStored ? Limits.recordBytesMax : Limits.callBytesMax)) return yield* Effect.die(replyTooLarge(bytes))
-  if (resultKey !== undefined) {
-    const { layout } = sender.store
-    const listed: Records.Finished = { keys: [resultKey.slice(layout.prefix.length)], step: job.message.step }
-    changes.writes
-      .set(resultKey, Buffer.from(answer))
-      .set(
-        layout.finished("idempotencyKeys", (yield* clockOf(sender.store)).forRecords(), sender.nextId()),
-        Records.encode(listed)
-      )
-  }
+  if (hasResult) yield* KeyedResults.write(sender, changes, job, found, answer)
   if (job._tag === "Sent" && outcome.isError === true && job.message.isAwaited !== true) {
     const line = `${titleOf(address, job.message)} has failed, and is set aside:`
     return yield* Effect.tap(fail(job, error), Effect.logWarning(line, outcome.output))
@@ -123,13 +122,6 @@ const collect = Effect.fnUntraced(function*(setting: Setting, job: Job): Effect.
     ? yield* new Blocked({ message: Reserve.refusal })
     : turnOf(job, new Changes.Changes(), JSON.stringify({ refused: Reserve.refusal }))
 })
-
-/** The name of the result of a job, and what is stored there. */
-const placeOf = (
-  job: Job,
-  { results: [first, spare] }: Setting
-): readonly [name: string | undefined, stored: Client.KeyValue | undefined] =>
-  spare === undefined ? [resultNameOf(job), first] : [spareNameOf(job), spare]
 
 /** A run that is interrupted to free space needs its compensations. */
 const isUndo = ({ message: { step } }: Job): boolean => step !== undefined && Format.isUndoKey(step[2])

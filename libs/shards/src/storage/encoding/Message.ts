@@ -8,8 +8,10 @@ import type { StepOfRun } from "../Records.ts"
 export interface Message {
   readonly name: string
   readonly input: unknown
-  /** The idempotency key of the user. */
+  /** The idempotency key. */
   readonly key?: string
+  /** Only if dkv has derived the key: the name of its result. See `DerivedKeys.ts`. */
+  readonly alias?: string
   /** Of the name and the payload, if the message has a key. Its result is only for the same request. */
   readonly fingerprint?: string
   /** Its sender waits for a stored reply. Only callers of layout 1 set it. */
@@ -20,7 +22,9 @@ export interface Message {
   /** The user for whom it was sent. */
   readonly caller?: string
   /** The step that has sent it with that key. The result is kept for as long as the step may repeat it. */
-  readonly step?: StepOfRun
+  readonly step?: StepOfRun | undefined
+  /** The same for the handler of a sent message, as in `Records.Finished`. */
+  readonly heldBy?: ReadonlyArray<string> | undefined
   /** It was a failed message. So it runs again although its key has an error as its result. */
   readonly hasFailed?: true
 }
@@ -38,7 +42,7 @@ export const repeats = (timer: Timer | undefined): timer is Timer => (timer?.cro
 export interface Outcome {
   readonly isError?: boolean
   readonly output: unknown
-  /** The message, if that had a fingerprint. */
+  /** The message, if that had a fingerprint, and this is stored. */
   readonly of?: { readonly name: string; readonly fingerprint: string }
 }
 
@@ -71,6 +75,12 @@ export const traceOf = (
 export const conflictOf = (entity: Entity, message: Message, { of }: Outcome): string | undefined => {
   const { fingerprint, key, name } = message
   if (of === undefined || fingerprint === undefined || of.fingerprint === fingerprint) return undefined
+  if (key === undefined || message.alias !== undefined) {
+    return `${
+      titleOf(entity, message)
+    } has not run, because an earlier attempt has made this call with another payload, ` +
+      "so it may be a repeat: give it the same payload in each attempt, or an idempotencyKey of its own"
+  }
   const other = of.name === name ? "another payload" : `the call ${of.name}`
   return `${titleOf(entity, message)} has not run, because its idempotency key ${
     JSON.stringify(key)

@@ -1,0 +1,53 @@
+/** The results that an actor stores under idempotency keys. */
+import type { Client } from "@dkv/client"
+import { Effect } from "effect"
+import type { Sender } from "@dkv/shards/delivery/outbox/Sender"
+import type { Changes, Source } from "@dkv/shards/storage/Changes"
+import type { Outcome } from "@dkv/shards/storage/encoding/Message"
+import type { Address, Layout } from "@dkv/shards/storage/Layout"
+import * as Records from "@dkv/shards/storage/Records"
+import { clockOf } from "@dkv/shards/storage/Store"
+import type { Job } from "./Job.ts"
+
+/** The keys of `resultKeysOf`, and what the store has there. */
+export interface Found {
+  readonly keys: ReadonlyArray<string>
+  readonly stored: ReadonlyArray<Client.KeyValue | undefined>
+}
+
+/** Returns the stored result, if there is one. The commit gets the condition that this has not changed. */
+export const expect = ({ expected }: Changes, { keys, stored }: Found): Client.KeyValue | undefined => {
+  keys.forEach((key, at) => expected.set(key, stored[at]?.modRevision ?? 0))
+  return stored[1] ?? stored[0]
+}
+
+/** Stores the answer to a job, and lists it for retention. */
+export const write = Effect.fnUntraced(
+  function*(sender: Sender, changes: Changes, { message }: Job, found: Found, answer: string): Effect.fn.Return<void> {
+    const { layout } = sender.store
+    const { alias, heldBy, name, step } = message
+    const [first, spare] = found.keys as readonly [string, string]
+    const key = alias !== undefined || found.stored[1] !== undefined ? spare : first
+    const keys: [string, ...Array<string>] = [key.slice(layout.prefix.length)]
+    changes.writes.set(key, Buffer.from(answer))
+    if (alias !== undefined) {
+      // A repeat is answered by its alias. So each request that reads this key is another one, and must not match.
+      changes.writes.set(first, Records.encode({ output: null, of: { name, fingerprint: "" } } satisfies Outcome))
+      keys.push(first.slice(layout.prefix.length))
+    }
+    changes.writes.set(
+      layout.finished("idempotencyKeys", (yield* clockOf(sender.store)).forRecords(), sender.nextId()),
+      Records.encode({ keys, step, heldBy } satisfies Records.Finished)
+    )
+  }
+)
+
+/** What the keys of a handler's own calls are derived from. Messages with one key are one request, so they share it. */
+export const sourceOf = (layout: Layout, address: Address, job: Job): Source => {
+  const { heldBy, key, name, step } = job.message
+  const request = job._tag === "Sent" ? Records.nameOf(job.entry.record) : undefined
+  const own = request &&
+    [layout.pending(request), layout.request(request)].map((one) => one.slice(layout.prefix.length))
+  const id = JSON.stringify([address.entityType, address.entityId, name, key ?? [request!.requestId]])
+  return { id, step, heldBy: own ?? heldBy }
+}
