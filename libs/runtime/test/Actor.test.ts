@@ -8,7 +8,7 @@ import { Actor, Commit } from "../src/index.ts"
 import * as Limits from "@dkv/shards/base/Limits"
 import { DkvPersistedQueue } from "../src/persistence.ts"
 import * as Runners from "./Runners.ts"
-import { inVirtualTime } from "./Virtual.ts"
+import { failureOf, inVirtualTime } from "./Virtual.ts"
 
 class TooLittle extends Schema.TaggedError<TooLittle>()("TooLittle", { balance: Schema.Int }) {}
 
@@ -45,7 +45,7 @@ const accounts = (seen: Array<string> = []) =>
     Close: () => self.clear,
     Die: () => Effect.andThen(self.set({ balance: -seen.push("died") }), Effect.die("no luck")),
     Large: () => Effect.as(self.set({ balance: -1 }), "x".repeat(Limits.recordBytesMax))
-  }), { attempts: 5 })
+  }), { attempts: 5, deadLetters: true })
 
 const balanceOf = (id: string) => Effect.map(Account.state(id), ({ balance }) => balance)
 const ids = Array.from({ length: 12 }, (_, at) => `account/${at}`)
@@ -93,7 +93,16 @@ it.effect("an idempotency key repeats the first result, for calls and sends, unt
     yield* run(pay)
     assert.strictEqual(yield* run(ann.Deposit({ amount: 5 }, once)), 5)
     yield* run(Account.send("ann").Deposit({ amount: 5 }, once))
-    assert.strictEqual(yield* run(ann.Deposit({ amount: 7 }, once)), 5)
+    assert.strictEqual(yield* run(ann.Deposit({ amount: 5 }, once)), 5)
+    for (const other of [
+      ann.Deposit({ amount: 7 }, once),
+      ann.Close(undefined, once),
+      Account.send("ann").Close(undefined, once)
+    ]) {
+      assert.match(yield* failureOf(run(Effect.asVoid(other))), /IdempotencyError: .* has not run/)
+    }
+    assert.include(yield* failureOf(run(ann.Close(once as never))), "would be the payload of Close")
+    assert.include(yield* failureOf(run(ann.Deposit({ amount: 1, ...once }))), "drops the idempotencyKey")
     assert.deepStrictEqual(yield* run(pay), new TooLittle({ balance: 0 }))
     yield* Runners.until(keys("finished/"), (all) => all.length === 0)
     assert.isEmpty([...yield* keys("result/"), ...yield* keys("request/"), ...yield* keys("reply/")])
@@ -127,7 +136,7 @@ it.effect("the changes of a state are a stream", () =>
     assert.isEmpty(yield* keys("state/"))
   })))
 
-it.effect("a message whose handler keeps dying is set aside, and the next one runs", () =>
+it.effect("with dead letters, a message whose handler keeps dying is set aside, and the next one runs", () =>
   inVirtualTime(Effect.gen(function*() {
     const { keys, process } = yield* Runners.make
     const seen: Array<string> = []

@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs"
 import { stat } from "node:fs/promises"
 import { gzipSync } from "node:zlib"
 import { beforeEach, expect, it, vi } from "vitest"
-import { actor, event, Failure, workflow, type WorkflowRun } from "../../src/promise.ts"
+import { event, Failure, workflow, type WorkflowRun } from "../../src/promise.ts"
 import { serveTest } from "../../src/testing.ts"
 import { Box, flowOf, Go, open } from "./Programs.ts"
 
@@ -132,25 +132,6 @@ it.each([[["ab", "ba"], 1], [["ab", "ab", "bc"], 0]])(
     expect(warnings.filter((text) => text.endsWith("#crossed-limits"))).toHaveLength(count)
   }
 )
-
-it.each([[false, 1], [true, 0]])("a clear with cancel = %s names %i timers", async (cancels, count) => {
-  const Account = actor("Account", {
-    initial: 0,
-    calls: {
-      open: (self): Promise<void> => self.timer(Account, "daily digest").every("1 day").digest(),
-      digest: (self) => void self.state++,
-      async close(self): Promise<void> {
-        self.clear()
-        if (cancels) await self.timer(Account, "daily digest").cancel()
-      }
-    }
-  })
-  const app = await open({ actors: [Account], strict: false })
-  await app.call(Account, "ann").open()
-  await app.call(Account, "anna").open()
-  await app.call(Account, "ann").close()
-  expect(warnings.filter((text) => text.includes(`its timer "daily digest" goes on`))).toHaveLength(count)
-})
 
 it("a strict test replays the steps after the last wait, so it shows a branch on a variable that a step has set", async () => {
   const code: Code = async (run) => {

@@ -41,6 +41,7 @@ import * as Changes from "@dkv/shards/storage/Changes"
 import { isHashed, textOf } from "@dkv/shards/storage/Layout"
 import * as Records from "@dkv/shards/storage/Records"
 import * as ActorClient from "./ActorClient.ts"
+import * as MisplacedOptions from "./MisplacedOptions.ts"
 import * as ActorDefinitions from "./ActorDefinitions.ts"
 import * as OptionChecks from "@dkv/shards/base/OptionChecks"
 import * as ValueText from "@dkv/shards/base/ValueText"
@@ -82,7 +83,7 @@ export interface Self<A, Calls extends Rpc.Any> {
   /** Read it in a handler. It has the changes of that handler. */
   readonly state: A
   readonly set: (state: A) => Effect.Effect<void>
-  /** Deletes the stored state, and the earlier entries of its streams. The actor has its initial state again. */
+  /** Deletes the stored state and the earlier entries of its streams, and cancels its timers. The actor has its initial state again. */
   readonly clear: Effect.Effect<void>
   /** Durable timers: messages to this actor that arrive after a time. */
   readonly after: (delay: Duration.Input) => Sender<Calls>
@@ -125,10 +126,12 @@ type ServicesOf<H> = {
 }[keyof H]
 
 export interface LayerOptions {
-  /** A message that was sent is set aside when its handler has died so often. By default that takes 5 minutes. */
+  /** A message that was sent pauses its inbox when its handler has died so often. By default it is tried for a day. */
   readonly attempts?: number | undefined
-  /** The pauses between these attempts. Its input is the defect. The message is set aside when it ends. */
+  /** The pauses between these attempts. Its input is the defect. The inbox pauses when it ends. */
   readonly retry?: Schedule.Schedule<unknown> | undefined
+  /** After its last attempt, a message is listed as failed, and later ones overtake it. The inbox does not pause. Default false. */
+  readonly deadLetters?: boolean | undefined
   /** A handler that takes longer is interrupted, which counts as a defect. Default: none. */
   readonly timeout?: Duration.Input | undefined
   /**
@@ -239,18 +242,19 @@ export const make = <S extends Schema.Top, const Calls extends Rpc.Any>(
       return instance.draft
     },
     set: (next) => unlessFailed(Effect.sync(() => instance.set(next))),
-    clear: unlessFailed(instance.clear()),
+    clear: unlessFailed(Effect.andThen(instance.clear(), forgetTimers)),
     after: (delay) =>
       methods(
         instance.address.entityId,
-        (target, payload, options?: ActorClient.SendOptions) => ActorClient.send(target, payload, { ...options, delay })
+        (target, payload, options?: ActorClient.SendOptions) =>
+          send({ ...target, isTimer: true }, payload, { ...options, delay })
       ),
     timer: (name) => timerOf(instance, name)
   })
 
   const toLayer: Actor<S, Calls, Timers<Calls>>["toLayer"] = (
     build,
-    { attempts, maxIdleTime, retry, runAhead, timeout } = {}
+    { attempts, deadLetters, maxIdleTime, retry, runAhead, timeout } = {}
   ) =>
     Layer.effectDiscard(Effect.gen(function*() {
       if (retry !== undefined && !Schedule.isSchedule(retry)) {
@@ -270,6 +274,7 @@ export const make = <S extends Schema.Top, const Calls extends Rpc.Any>(
         build: (instance) => build(selfOf(instance)) as unknown as AnyHandlers,
         context: yield* Effect.context(),
         retry: afterDefects(retry, attempts),
+        hasDeadLetters: OptionChecks.isOn(`deadLetters of ${name}`, deadLetters),
         timeoutMillis: yield* ActorClient.millis(`timeout of ${name}`, timeout ?? Infinity, 1),
         idleMillis: maxIdleTime === undefined
           ? undefined
@@ -303,8 +308,8 @@ export const make = <S extends Schema.Top, const Calls extends Rpc.Any>(
     { calls, group, definition },
     {
       name,
-      call: (id) => methods(id, ActorClient.call),
-      send: (id) => methods(id, ActorClient.send),
+      call: (id) => methods(id, call),
+      send: (id) => methods(id, send),
       state: (id) =>
         Actors.use((actors) =>
           ActorSteps.read(
@@ -327,6 +332,27 @@ export const make = <S extends Schema.Top, const Calls extends Rpc.Any>(
     }
   )
 }
+
+const call = (target: ActorClient.Target, payload: unknown, options?: ActorClient.CallOptions) =>
+  MisplacedOptions.unless(
+    target,
+    payload,
+    options,
+    ActorClient.dieOfUsedKey(ActorClient.call(target, payload, options))
+  )
+
+const send = (target: ActorClient.Target, payload: unknown, options?: ActorClient.SendOptions) =>
+  MisplacedOptions.unless(
+    target,
+    payload,
+    options,
+    ActorClient.dieOfUsedKey(ActorClient.send(target, payload, options))
+  )
+
+/** The commit cancels all timers but those that the handler sets from now on. */
+const forgetTimers: Effect.Effect<void> = Effect.map(Changes.current, (changes) => {
+  if (changes?.handler !== undefined) changes.handler.timersSinceClear = new Set()
+})
 
 /** A fiber may outlast its handler, and the state then belongs to the next one. */
 const unlessFailed = (change: Effect.Effect<void>): Effect.Effect<void> =>

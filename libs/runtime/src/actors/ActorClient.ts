@@ -6,15 +6,32 @@ import type { Duration } from "effect"
 import { EntityId } from "effect/cluster"
 import { ActorError } from "@dkv/shards/base/errors/ActorError"
 import * as Codecs from "@dkv/shards/storage/encoding/Codecs"
-import { type Message, type Timer, titleOf, type Trace } from "@dkv/shards/storage/encoding/Message"
+import {
+  type Answer,
+  conflictOf,
+  type Message,
+  type Outcome,
+  tag,
+  type Timer,
+  titleOf,
+  type Trace
+} from "@dkv/shards/storage/encoding/Message"
 import * as Limits from "@dkv/shards/base/Limits"
+import * as CallSites from "@dkv/shards/base/CallSites"
+import { IdempotencyError } from "@dkv/shards/base/errors/IdempotencyError"
+import * as Records from "@dkv/shards/storage/Records"
+import * as Fingerprint from "./Fingerprint.ts"
 import { payloadError } from "@dkv/shards/base/errors/PayloadError"
 import { millisOf } from "@dkv/shards/base/time/Durations"
 import { isFull, untilAnswered } from "@dkv/shards/base/Retries"
 import * as NamedTimers from "@dkv/shards/delivery/outbox/NamedTimers"
+import type { Outgoing } from "@dkv/shards/delivery/outbox/Sender"
+import type { Lost } from "./calls/Channel.ts"
+import * as DerivedKeys from "./DerivedKeys.ts"
+import { resultKeysOf } from "./host/Job.ts"
 import { Actors, type Parts } from "./ActorsService.ts"
 import * as Changes from "@dkv/shards/storage/Changes"
-import type { Address } from "@dkv/shards/storage/Layout"
+import type { Address, Entity } from "@dkv/shards/storage/Layout"
 import { repeaterOf, Within } from "@dkv/workflows/body/Task"
 import * as ActorSteps from "@dkv/workflows/steps/ActorSteps"
 import * as OriginalPayload from "@dkv/workflows/steps/OriginalPayload"
@@ -23,7 +40,7 @@ import * as Spans from "@dkv/shards/base/Spans"
 import * as Dates from "@dkv/shards/base/time/Dates"
 
 export interface CallOptions {
-  /** Of all calls and sends to one actor with this key, only the first runs. The others get its result. */
+  /** Of all calls and sends to one actor with this key, only the first runs. A repeat gets its result, and another call or payload is refused. */
   readonly idempotencyKey?: string | undefined
   /** Default 30 seconds. */
   readonly timeout?: Duration.Input | undefined
@@ -39,12 +56,24 @@ export interface Target {
   readonly entityId: string
   readonly group: string
   readonly codecs: Codecs.CallCodecs
-  /** The fingerprint that the message carries. */
-  readonly fingerprint?: string | undefined
+  /** The fingerprint of a message with a key. By default it is that of the payload. With null it has none. */
+  readonly fingerprint?: string | null | undefined
+  /** A delayed message is a timer of the actor. */
+  readonly isTimer?: true
 }
 
 /** The idempotency key has the result of a message with another fingerprint. */
-export class KeyIsUsed extends Data.TaggedError("KeyIsUsed") {}
+export class KeyIsUsed extends Data.TaggedError("KeyIsUsed")<{ readonly message: string }> {}
+
+/** For a program, that is a defect: no repeat can mend it. */
+export const dieOfUsedKey = <A, E, R>(effect: Effect.Effect<A, E | KeyIsUsed, R>): Effect.Effect<A, E, R> =>
+  Effect.catch(effect, (error) =>
+    error instanceof KeyIsUsed
+      ? Effect.withFiber((fiber) => {
+        const line = CallSites.lineOf(fiber.getRef(Fingerprint.Written)?.place ?? {})
+        return Effect.die(new IdempotencyError(line === undefined ? error.message : `${line}: ${error.message}`))
+      })
+      : Effect.fail(error))
 
 export const call = (
   target: Target,
@@ -59,7 +88,11 @@ export const call = (
         outgoingOf(target, OriginalPayload.digest(fiber, payload)),
         target.codecs.rpc,
         options.timeout !== undefined,
-        (key) => call(target, payload, { ...options, idempotencyKey: options.idempotencyKey ?? key })
+        // The journal compares the payload of a step, so its key needs no fingerprint.
+        (key) =>
+          options.idempotencyKey === undefined
+            ? call({ ...target, fingerprint: null }, payload, { ...options, idempotencyKey: key })
+            : dieOfUsedKey(call(target, payload, options))
       )
   )
 
@@ -76,7 +109,8 @@ const callTraced = Effect.fnUntraced(function*(target: Target, payload: unknown,
   const parts = yield* Actors
   const timeoutMillis = options.timeout === undefined ? Limits.callMillis : yield* millis("timeout", options.timeout)
   const deadline = (yield* Monotonic.now) + timeoutMillis
-  const message = yield* messageOf(target, payload, options)
+  const attempt = options.idempotencyKey === undefined ? yield* DerivedKeys.current : undefined
+  const message = yield* messageOf(target, payload, options, attempt)
   const changes = yield* Changes.current
   const handler = changes?.handler
   const isOwn = handler?.address.entityId === target.entityId && handler.address.entityType === target.entityType
@@ -101,19 +135,24 @@ const callTraced = Effect.fnUntraced(function*(target: Target, payload: unknown,
       "a message that this process has sent to the actor before is not handled yet: see dkvctl actors blocked, and slow"
     )
   }
-  const answer = yield* parts.router.call({ address: addressOf(parts, target), message, trace, deadline })
+  const address = addressOf(parts, target)
+  const ask = (message: Message) => parts.router.call({ address, message, trace, deadline })
+  const answer = yield* attempt === undefined ? ask(message) : attempt.withKey(target, message, ask, hasCommitted)
   if ("wait" in answer) return yield* late(answer.wait)
   if ("refused" in answer) {
     return yield* new ActorError({ message: `${titleOf(target, message)} was refused: ${answer.refused}` })
   }
   if ("lost" in answer) return yield* failure(target, new Error(answer.lost))
   if ("defect" in answer) return yield* Effect.die(Codecs.decodeDefect(answer.defect))
-  if (message.fingerprint !== undefined && answer.of !== undefined && answer.of.fingerprint !== message.fingerprint) {
-    return yield* new KeyIsUsed()
-  }
+  const conflict = conflictOf(target, message, answer)
+  if (conflict !== undefined) return yield* new KeyIsUsed({ message: conflict })
   const value = yield* Effect.orDie(target.codecs[answer.isError === true ? "error" : "success"].decode(answer.output))
   return answer.isError === true ? yield* Effect.fail(value) : value
 })
+
+/** An answer without `of` is that of a call that has changed nothing. */
+const hasCommitted = (answer: Answer | Lost, { fingerprint }: Message): boolean =>
+  "of" in answer && answer.of?.fingerprint === fingerprint
 
 export const ownCall = "a handler calls its own actor, which handles one message at a time: use send, or a function"
 
@@ -155,7 +194,7 @@ export const send = (
   target: Target,
   payload: unknown,
   options: SendOptions = {}
-): Effect.Effect<void, ActorError, Actors> =>
+): Effect.Effect<void, ActorError | KeyIsUsed, Actors> =>
   ActorSteps.match(
     () => traced(target, "send", (trace) => sendTraced(target, payload, options, trace)),
     (body, fiber) =>
@@ -164,37 +203,62 @@ export const send = (
 
 const sendTraced = Effect.fnUntraced(function*(target: Target, payload: unknown, options: SendOptions, trace?: Trace) {
   const parts = yield* Actors
-  const { commits, sentTo, sender } = parts
   const delayMillis = options.delay === undefined ? 0 : yield* delayOf(options.delay)
   const deliverAt = delayMillis === 0 ? undefined : Math.ceil((yield* Clock.currentTimeMillis) + delayMillis)
-  const outgoing = {
-    address: addressOf(parts, target),
-    message: yield* messageOf(target, payload, options),
-    trace,
-    deliverAt
-  }
   const transaction = yield* Changes.current
-  if (transaction?.handler !== undefined) transaction.handler.hasSent = true
-  if (transaction !== undefined && (yield* Within)?.step.request.kind !== "send") {
-    return void sender.write(transaction, outgoing)
+  // A message that is part of a commit is sent once without a key.
+  const attempt = options.idempotencyKey === undefined && transaction === undefined
+    ? yield* DerivedKeys.current
+    : undefined
+  const given = yield* messageOf(target, payload, options, attempt)
+  const message: Message = target.isTimer === true && deliverAt !== undefined ? { ...given, isTimer: true } : given
+  const outgoing = { address: addressOf(parts, target), message, trace, deliverAt }
+  if (transaction === undefined) {
+    const store = (message: Message) => sendAlone(parts, target, { ...outgoing, message })
+    return yield* attempt === undefined ? store(message) : attempt.withKey(target, message, store, () => true)
   }
-  const own = transaction ?? new Changes.Changes()
-  const { key } = sender.write(own, outgoing)
-  if (transaction === undefined && !(yield* sender.reserve.forNewWork(own.size.bytes))) {
-    return yield* new ActorError({
-      message: `${titleOf(target, outgoing.message)} was not stored: ${yield* sender.reserve.explain}`
-    })
-  }
-  own.onCommit.push((revision) => {
-    const name = nameOf(target)
-    if (deliverAt !== undefined || revision < (sentTo.get(name)?.revision ?? 0)) return
+  if (transaction.handler !== undefined) transaction.handler.hasSent = true
+  if ((yield* Within)?.step.request.kind === "send") return writeInOrder(parts, transaction, outgoing)
+  const { requestId } = parts.sender.write(transaction, outgoing)
+  transaction.handler?.timersSinceClear?.add(parts.store.layout.request({ requestId, address: outgoing.address, tag }))
+})
+
+/** Adds a message to a commit, and notes it for `afterSends`. */
+const writeInOrder = ({ sender, sentTo }: Parts, changes: Changes.Changes, outgoing: Outgoing): void => {
+  const { key } = sender.write(changes, outgoing)
+  changes.onCommit.push((revision) => {
+    const name = nameOf(outgoing.address)
+    if (outgoing.deliverAt !== undefined || revision < (sentTo.get(name)?.revision ?? 0)) return
     sentTo.delete(name)
     sentTo.set(name, { key, revision })
     if (sentTo.size > Limits.sentActorsMax) sentTo.delete(sentTo.keys().next().value!)
   })
-  if (transaction === undefined) {
-    yield* Effect.mapError(commits.attempt((changes) => own.moveTo(changes)), (cause) => failure(target, cause))
+}
+
+/**
+ * Stores a message in a commit of its own. The first use of a key costs no read. A conflict with a message that still waits shows only
+ * at the actor, which lists the later one as failed.
+ */
+const sendAlone = Effect.fnUntraced(function*(parts: Parts, target: Target, outgoing: Outgoing) {
+  const { commits, sender: { reserve }, store: { client, layout } } = parts
+  const { address, message } = outgoing
+  const own = new Changes.Changes()
+  writeInOrder(parts, own, outgoing)
+  if (!(yield* reserve.forNewWork(own.size.bytes))) {
+    return yield* new ActorError({ message: `${titleOf(target, message)} was not stored: ${yield* reserve.explain}` })
   }
+  const orFailure = Effect.mapError((cause: Error) => failure(target, cause))
+  const commitWithout = (keys: ReadonlyArray<string>) =>
+    orFailure(commits.attempt((changes) => {
+      for (const key of keys) changes.expected.set(key, 0)
+      own.moveTo(changes)
+    }))
+  const resultKeys = resultKeysOf(layout, address, outgoing)
+  if (yield* commitWithout(resultKeys)) return
+  const stored = (yield* orFailure(client.getMany(resultKeys))).kvs.flatMap(Option.toArray).at(-1)
+  const conflict = stored && conflictOf(address, message, Records.decode<Outcome>(stored))
+  if (conflict !== undefined) return yield* new KeyIsUsed({ message: conflict })
+  yield* commitWithout([])
 })
 
 /** When a timer is due first, and how it repeats. */
@@ -255,7 +319,7 @@ const traced = <A, E, R>(
       )
   )
 
-const nameOf = ({ entityId, entityType }: Target): string => `${entityType.length}:${entityType}${entityId}`
+const nameOf = ({ entityId, entityType }: Entity): string => `${entityType.length}:${entityType}${entityId}`
 
 const addressOf = ({ sharding }: Parts, { entityId, entityType, group }: Omit<Target, "codecs">): Address => ({
   shardId: { group, id: sharding.getShardId(EntityId.make(entityId), group).id },
@@ -263,39 +327,46 @@ const addressOf = ({ sharding }: Parts, { entityId, entityType, group }: Omit<Ta
   entityId
 })
 
+/** Within an `attempt`, it has a fingerprint, from which its key is derived. */
 const messageOf = (
-  { codecs, entityId, fingerprint }: Target,
+  target: Target,
   payload: unknown,
-  { idempotencyKey: key }: CallOptions
-): Effect.Effect<Message> =>
-  typeof entityId !== "string" || (key !== undefined && typeof key !== "string")
-    ? Effect.die(new Error("the id of an actor and an idempotencyKey must be texts: convert a number with String()"))
-    : key === ""
-    ? Effect.die(new Error("the idempotencyKey is empty: give each message a key of its own, or leave it out"))
-    : codecs.rpc.payloadSchema.makeEffect(payload).pipe(
-      Effect.catch((issue) =>
-        Effect.die(
-          payloadError(codecs.rpc._tag, issue, new Schema.SchemaError(issue).message)
-        )
-      ),
-      Effect.flatMap(codecs.payload.encode),
-      Effect.flatMap((input) =>
+  { idempotencyKey: key }: CallOptions,
+  attempt?: DerivedKeys.Attempt
+): Effect.Effect<Message> => {
+  const { codecs, codecs: { rpc: { _tag: name, payloadSchema } }, entityId } = target
+  if (typeof entityId !== "string" || (key !== undefined && typeof key !== "string")) {
+    return Effect.die(
+      new Error("the id of an actor and an idempotencyKey must be texts: convert a number with String()")
+    )
+  }
+  if (key === "") {
+    return Effect.die(new Error("the idempotencyKey is empty: give each message a key of its own, or leave it out"))
+  }
+  const checking = Effect.catch(
+    payloadSchema.makeEffect(payload),
+    (issue) => Effect.die(payloadError(name, issue, new Schema.SchemaError(issue).message))
+  )
+  return Effect.flatMap(
+    checking,
+    (checked) =>
+      Effect.flatMap(codecs.payload.encode(checked), (input) =>
         Effect.withFiber((fiber) => {
           const caller = fiber.getRef(CallingUser)
-          const message = caller === undefined
-            ? { name: codecs.rpc._tag, input }
-            : { name: codecs.rpc._tag, input, caller }
-          if (key === undefined) return Effect.succeed<Message>(message)
+          const message: Message = caller === undefined ? { name, input } : { name, input, caller }
+          if (key === undefined && attempt === undefined) return Effect.succeed(message)
           const step = repeaterOf(fiber)
-          return Effect.succeed({
-            ...message,
-            key,
-            ...fingerprint !== undefined && { fingerprint },
-            ...step && { step }
-          })
-        })
-      )
-    )
+          const keyed: Message = key === undefined ? message : { ...message, key, ...step && { step } }
+          if (target.fingerprint === null) return Effect.succeed(keyed)
+          const known = target.fingerprint ?? fiber.getRef(Fingerprint.Written)?.fingerprint
+          if (known !== undefined) return Effect.succeed({ ...keyed, fingerprint: known })
+          return Effect.map(
+            OriginalPayload.of(payload, checked, (given) => payloadSchema.makeEffect(given)),
+            (original) => ({ ...keyed, fingerprint: Fingerprint.of(name, original) ?? Fingerprint.of(name, input)! })
+          )
+        }))
+  )
+}
 
 const failure = (target: Target, cause: Error): ActorError =>
   new ActorError({

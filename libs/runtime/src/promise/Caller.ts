@@ -1,13 +1,18 @@
 /** What an application, a handler and a workflow can all do. Each method takes the definitions of both styles. */
-import { Effect, type Layer, Predicate, Record, Schema } from "effect"
+import { Context, Effect, type Layer, Predicate, Record, Schema } from "effect"
 import type { DurableDeferred, Workflow } from "effect/workflow"
 import * as Copies from "./checks/Copies.ts"
+import * as DerivedKeys from "../actors/DerivedKeys.ts"
+import * as Fingerprint from "../actors/Fingerprint.ts"
+import * as MisplacedOptions from "../actors/MisplacedOptions.ts"
+import * as CallSites from "@dkv/shards/base/CallSites"
 import * as Exits from "@dkv/workflows/journal/Exits"
 import { payloadError } from "@dkv/shards/base/errors/PayloadError"
 import type { Services } from "../actors/ActorsService.ts"
 import * as ActorSteps from "@dkv/workflows/steps/ActorSteps"
 import * as OriginalPayload from "@dkv/workflows/steps/OriginalPayload"
-import type { Perform } from "./Bridge.ts"
+import * as Changes from "@dkv/shards/storage/Changes"
+import { type Bridge, current, type Perform } from "./Bridge.ts"
 import * as DefinitionChecks from "./checks/DefinitionChecks.ts"
 import { type Kind, OperationPromise } from "./OperationPromise.ts"
 import { HasLost } from "@dkv/workflows/steps/Children"
@@ -134,14 +139,19 @@ const checkOptions = {
 /** The schema of a call whose handler declares no payload. That may still read one, through a parameter with a default. */
 export const undeclaredPayload: Schema.Codec<unknown, unknown> = Schemas.of()
 
-/** As a payload, an idempotency key would prevent no repeat. */
-const refuseOptionsAsPayload = (name: string, payload: unknown): void => {
-  const fields = Predicate.isObject(payload) ? Object.keys(payload) : []
-  if (fields.length === 0 || !fields.every((field) => ["idempotencyKey", "timeout", "delay"].includes(field))) return
-  throw new Mistake(
-    `${shown(payload)} would be the payload of ${name}. For options, write ${name}(undefined, ${shown(payload)}). ` +
-      "For a payload, give the call a schema"
-  )
+/** The schema of a call whose handler declares a payload, and that has no entry in `payloads`. */
+export const uncheckedPayload: Schema.Codec<unknown, unknown> = Schemas.of()
+
+const declaredBy = (schema: Schema.Top): MisplacedOptions.Declared =>
+  schema === undeclaredPayload || schema === Schema.Void ? "none" : schema === uncheckedPayload ? "any" : "schema"
+
+/** A message that is part of a commit gets none. */
+const derivesKey = (bridge: Bridge | undefined, perform: Perform, kind: Kind): boolean => {
+  if (bridge === undefined) return false
+  const context = bridge.context()
+  const isInCommit = kind === "message" && perform === bridge.perform &&
+    Context.get(context, Changes.Current) !== undefined
+  return !isInCommit && DerivedKeys.attemptIn(context) !== undefined
 }
 
 export const methodsOf = (perform: Perform, actor: AnyActor, methods: object, kind: Exclude<Kind, "wait">): never =>
@@ -150,13 +160,22 @@ export const methodsOf = (perform: Perform, actor: AnyActor, methods: object, ki
     (method, name) => (payload: unknown, options: unknown) => {
       const schema = Copies.definitionOf(actor).calls.get(name)!.rpc.payloadSchema
       const check = (value: unknown): Any => accepted(name, schema, value)
+      const bridge = current()
+      const hasKey = Predicate.hasProperty(options, "idempotencyKey") || derivesKey(bridge, perform, kind)
+      // The error of a handler or a run reaches an operator, and its stack lacks this line.
+      const place = hasKey && bridge !== undefined ? CallSites.capture() : undefined
       return perform(
         Effect.flatMap(check(payload), (copy) => {
           checkOptions[kind](name, options)
-          if (options === undefined && (schema === undeclaredPayload || schema === Schema.Void)) {
-            refuseOptionsAsPayload(name, payload)
-          }
-          return OriginalPayload.provide(method(copy, options), OriginalPayload.of(payload, copy, check))
+          if (options === undefined) MisplacedOptions.refuse(name, declaredBy(schema), payload, copy)
+          const original = OriginalPayload.of(payload, copy, check)
+          const sent = OriginalPayload.provide(method(copy, options), original)
+          if (!hasKey) return sent
+          return Effect.flatMap(
+            original,
+            (written) =>
+              Effect.provideService(sent, Fingerprint.Written, { fingerprint: Fingerprint.of(name, written), place })
+          )
         }),
         kind
       )

@@ -1,7 +1,7 @@
 /** Removes finished messages and workflows when their time is over. They are listed by kind in the order of their ends. */
 import { Client, type ClientError, Transaction } from "@dkv/client"
 import { Monotonic } from "@dkv/protocol"
-import { Array as Arr, Effect, Stream } from "effect"
+import { Array as Arr, Effect, Option, Stream } from "effect"
 import * as Limits from "@dkv/shards/base/Limits"
 import { persistently } from "@dkv/shards/base/Retries"
 import * as ShardLocks from "@dkv/shards/placement/ShardLocks"
@@ -18,9 +18,9 @@ import * as DeferredDeletes from "@dkv/shards/storage/DeferredDeletes"
 import { RemovalPacing } from "./RemovalPacing.ts"
 import * as Layout2Retention from "./Layout2Retention.ts"
 
-export type Times = Readonly<Record<Layout.Kind, number>>
+export type Times = Readonly<Record<Layout.Expiring, number>>
 
-export const kinds = Object.keys(Limits.retentionMillis) as ReadonlyArray<Layout.Kind>
+export const kinds = Object.keys(Limits.retentionMillis) as ReadonlyArray<Layout.Expiring>
 
 /** One runner runs it. It needs no fence, because each removal has its own condition. */
 export const run = Effect.fnUntraced(
@@ -88,7 +88,7 @@ const sweep = Effect.fnUntraced(
     commits: Commits,
     window: RemovalPacing,
     own: WorkflowRetentions,
-    kind: Layout.Kind,
+    kind: Layout.Expiring,
     keptMillis: number,
     now: number
   ) {
@@ -138,13 +138,12 @@ const pause = Effect.fnUntraced(function*(
   yield* dueAt === Infinity ? put : Effect.raceFirst(put, until(dueAt))
 })
 
-/** The same as `remove`. But a result whose step may repeat its call is listed again at `relistAt`, or else stays where it is. */
+/** The same as `remove`. But a result whose step or message may repeat its call is listed again at `relistAt`, or else stays where it is. */
 const removeUnneeded = Effect.fnUntraced(
   function*(store: Store, commits: Commits, all: ReadonlyArray<Client.KeyValue>, relistAt?: number) {
-    const needed = yield* Effect.filter(all, (finished) => {
-      const { step } = Records.decode<Records.Finished>(finished)
-      return step === undefined ? Effect.succeed(false) : Removal.mayRepeat(store, step)
-    }, { concurrency: Limits.batchMax })
+    const needed = yield* Effect.filter(all, (finished) => mayRepeat(store, Records.decode(finished)), {
+      concurrency: Limits.batchMax
+    })
     if (needed.length > 0 && relistAt !== undefined) {
       yield* commits.attempt(({ writes }) => {
         for (const finished of needed) {
@@ -155,6 +154,14 @@ const removeUnneeded = Effect.fnUntraced(
       })
     }
     return yield* remove(store, all.filter((finished) => !needed.includes(finished)))
+  }
+)
+
+const mayRepeat = Effect.fnUntraced(
+  function*(store: Store, { heldBy, step }: Records.Finished): Effect.fn.Return<boolean, ClientError> {
+    if (step !== undefined && (yield* Removal.mayRepeat(store, step))) return true
+    if (heldBy === undefined) return false
+    return (yield* store.client.getMany(heldBy.map((key) => store.layout.prefix + key))).kvs.some(Option.isSome)
   }
 )
 
@@ -183,7 +190,7 @@ export const removeOfType = Effect.fnUntraced(
     const { client, layout } = store
     const ofType = layout.requestsOfType(entityType).slice(layout.prefix.length)
     let removed = 0
-    for (const prefix of kinds.filter((kind) => kind !== "workflows").map((kind) => layout.allFinished(kind))) {
+    for (const prefix of (["replies", "idempotencyKeys", "failed"] as const).map((kind) => layout.allFinished(kind))) {
       // A request that was reset is still listed, and does not count.
       while (removed < limit) {
         const found = yield* client.stream({ from: prefix, to: prefix + Layout.timePart(before) }).pipe(

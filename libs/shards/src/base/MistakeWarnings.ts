@@ -11,7 +11,6 @@ export type Kind =
   | "failed-match"
   | "crossed-limits"
   | "invalid-label"
-  | "timer-after-clear"
 
 export interface Breach {
   readonly kind: Kind

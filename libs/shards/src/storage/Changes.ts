@@ -1,11 +1,11 @@
 /** The reads and writes of one commit, while they are collected. */
-import { type Client, Transaction } from "@dkv/client"
-import { Context, Effect, Exit, Option } from "effect"
+import { Client, Transaction } from "@dkv/client"
+import { Context, Effect, Exit, Option, Stream } from "effect"
 import type { Reply } from "effect/cluster"
 import * as Limits from "../base/Limits.ts"
 import { patiently } from "../base/Retries.ts"
 import type { Entity } from "./Layout.ts"
-import type { Range } from "./Records.ts"
+import type { Finished, Range } from "./Records.ts"
 import { ranks } from "./space/Thresholds.ts"
 
 /** A request that is written unless its primary key exists at the commit. */
@@ -32,10 +32,17 @@ export interface Optional {
   hasSucceeded: boolean
 }
 
+/** Work that may run again. Its `id` is the same in all attempts. The other fields keep the results of its calls until it has ended. */
+export interface Source extends Pick<Finished, "step" | "heldBy"> {
+  readonly id: string
+}
+
 /** The handler of an actor. Mutable. */
 export interface Handler {
   readonly address: Entity
   readonly caller?: string | undefined
+  /** A call without a key has none. */
+  readonly source?: (() => Source) | undefined
   /** Waits until the earlier handlers of the actor have committed. */
   readonly settled: Effect.Effect<void>
   /** It has read or written a key that other actors may use too. */
@@ -43,6 +50,8 @@ export interface Handler {
   hasFailed: boolean
   fiber: object | undefined
   hasSent: boolean
+  /** Set when it clears its actor: the keys of the timers that it has set since. */
+  timersSinceClear?: Set<string>
   /** Runs before it calls an actor. */
   readonly onCall: () => void
 }
@@ -146,6 +155,20 @@ export class Changes {
       const stored = yield* patiently(client.get(key))
       if (!this.expected.has(key)) this.expected.set(key, Option.getOrUndefined(stored)?.modRevision ?? 0)
       return Option.map(stored, ({ value }) => value)
+    })
+  }
+
+  /** The values below a prefix with these changes. The commit gets no condition, so it is for keys that only this actor adds. */
+  readBelow(client: Client.Client["Service"], prefix: string): Effect.Effect<Map<string, Uint8Array>> {
+    return Effect.gen({ self: this }, function*() {
+      if (this.handler !== undefined) yield* this.handler.settled
+      const stored = yield* patiently(Stream.runCollect(client.stream({ prefix })))
+      const all = new Map(stored.map(({ key, value }) => [Client.keyText(key), value]))
+      for (const [key, value] of this.chain.toReversed().flatMap(({ writes }) => [...writes])) {
+        if (value === undefined) all.delete(key)
+        else if (key.startsWith(prefix)) all.set(key, value)
+      }
+      return all
     })
   }
 

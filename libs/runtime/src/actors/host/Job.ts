@@ -2,7 +2,7 @@
 import type { Effect } from "effect"
 import type { Message, Trace } from "@dkv/shards/storage/encoding/Message"
 import type { InboxEntry } from "@dkv/shards/delivery/inbox/Mailboxes"
-import type { Address } from "@dkv/shards/storage/Layout"
+import type { Address, Layout } from "@dkv/shards/storage/Layout"
 import type { CallReceipts } from "@dkv/shards/storage/CallReceipts"
 
 export type Job = Call | Sent
@@ -35,14 +35,16 @@ export interface Sent {
   leave?: ((hasCommitted: boolean) => void) | undefined
   /** The pause after a defect, or undefined if there is no further attempt. */
   pauseAfter?: (defect: unknown) => Effect.Effect<number | undefined>
-  /** It is set aside with this defect, and its handler does not run again. */
-  verdict?: { readonly defect: unknown }
+  /** When the timer whose tick it is repeats. No attempt begins after that. */
+  nextTickAt?: number | undefined
+  /** Its handler does not run again. It pauses its inbox, or is listed as failed. */
+  verdict?: { readonly defect: unknown; readonly isCancelled?: true } | undefined
   stall?: Stall | undefined
 }
 
 /** Why a job does not end. */
 export interface Stall {
-  readonly status: "blocked" | "retrying" | "running"
+  readonly status: "blocked" | "paused" | "retrying" | "running"
   readonly reason: string
   /** On the monotonic clock. */
   readonly since: number
@@ -52,11 +54,20 @@ export interface Stall {
 export const putOff = (call: Call, wait: string): void => call.answer(JSON.stringify({ wait }))
 
 /** The last part of the key that stores the result of a job, if it has one. */
-export const resultNameOf = ({ message: { key } }: Job): string | undefined => key === undefined ? undefined : `=${key}`
+export const resultNameOf = ({ message: { key } }: Pick<Job, "message">): string | undefined =>
+  key === undefined ? undefined : `=${key}`
 
 /**
- * Where the result of a message with a fingerprint goes if another call has used its key. So a guest cannot use up the key of a call
- * that only an admin may make. The first call keeps the plain name, because earlier releases look only there.
+ * Where else its result may be. That is the alias of a derived key. And 0.3.0 has stored the result of a request over HTTP elsewhere
+ * if another call had used its key. It did so only with `authorize`, which makes a list of the user and the key.
  */
-export const spareNameOf = ({ message: { fingerprint, key, name } }: Job): string | undefined =>
-  fingerprint === undefined ? undefined : JSON.stringify([name, key])
+const spareNameOf = ({ message: { alias, key, name } }: Pick<Job, "message">): string | undefined =>
+  alias ?? (key?.startsWith("[") === true ? JSON.stringify([name, key]) : undefined)
+
+/** The keys of `resultNameOf` and `spareNameOf`, as far as it has them. */
+export const resultKeysOf = (layout: Layout, address: Address, job: Pick<Job, "message">): Array<string> =>
+  job.message.key === undefined
+    ? []
+    : [resultNameOf(job), spareNameOf(job)].filter((name) => name !== undefined).map((name) =>
+      layout.result(address, name)
+    )

@@ -1,24 +1,27 @@
 /** Runs the handler of one job, and collects all that its commit has to write. */
 import { Client } from "@dkv/client"
 import { Effect, type Exit, Predicate, Result } from "effect"
-import type { Reply } from "effect/cluster"
 import { ActorError } from "@dkv/shards/base/errors/ActorError"
-import { clockOf } from "@dkv/shards/storage/Store"
+import { IdempotencyError } from "@dkv/shards/base/errors/IdempotencyError"
 import { Blocked } from "@dkv/shards/storage/encoding/Blocked"
 import * as Codecs from "@dkv/shards/storage/encoding/Codecs"
-import { type Outcome, titleOf } from "@dkv/shards/storage/encoding/Message"
+import { conflictOf, type Outcome, titleOf } from "@dkv/shards/storage/encoding/Message"
 import * as Limits from "@dkv/shards/base/Limits"
 import * as FinalReplies from "../../retention/FinalReplies.ts"
 import * as Reserve from "@dkv/shards/storage/space/Reserve"
+import * as ClearedTimers from "@dkv/shards/delivery/outbox/ClearedTimers"
 import * as NamedTimers from "@dkv/shards/delivery/outbox/NamedTimers"
 import type { Sender } from "@dkv/shards/delivery/outbox/Sender"
 import * as Changes from "@dkv/shards/storage/Changes"
 import { replyTooLarge } from "@dkv/shards/storage/Commits"
 import * as Records from "@dkv/shards/storage/Records"
 import type { Instance } from "./Instance.ts"
-import { type Call, type Job, resultNameOf, type Sent, spareNameOf } from "./Job.ts"
+import { type Call, type Job, resultKeysOf, resultNameOf, type Sent } from "./Job.ts"
+import * as KeyedResults from "./KeyedResults.ts"
+import * as DerivedKeys from "../DerivedKeys.ts"
 import * as Writing from "@dkv/shards/streams/Writing"
 import * as Spans from "@dkv/shards/base/Spans"
+import * as FailedMessages from "./FailedMessages.ts"
 import * as Format from "@dkv/workflows/journal/Format"
 
 export interface Turn extends Changes.Size {
@@ -36,7 +39,7 @@ export interface Setting extends Pick<Changes.Handler, "settled" | "onCall"> {
   readonly sender: Sender
   readonly instance: Instance
   readonly stateKey: string
-  /** The keys of `resultNameOf` and `spareNameOf`. */
+  /** What the store has at `resultKeysOf`. */
   readonly results: ReadonlyArray<Client.KeyValue | undefined>
 }
 
@@ -61,6 +64,9 @@ const collect = Effect.fnUntraced(function*(setting: Setting, job: Job): Effect.
   const changes = new Changes.Changes(undefined, {
     address,
     caller: job.message.caller,
+    source: job._tag === "Call" && job.message.key === undefined
+      ? undefined
+      : () => KeyedResults.sourceOf(sender.store.layout, address, job),
     settled,
     usesOtherKeys: false,
     hasFailed: false,
@@ -72,32 +78,41 @@ const collect = Effect.fnUntraced(function*(setting: Setting, job: Job): Effect.
     if (job._tag === "Sent") finish(sender, changes, job, answer)
     return turnOf(job, changes, answer, keep)
   }
+  const fail = (sent: Sent, defect: unknown): Effect.Effect<Turn, Blocked> =>
+    Effect.map(FailedMessages.add(sender, changes, sent, defect), () => turnOf(sent, changes, ""))
   if (job._tag === "Sent") {
     if (job.message.timer !== undefined && !(yield* NamedTimers.fire(sender, changes, job.entry.record, job.message))) {
       return end("")
     }
-    if (job.verdict !== undefined) return end("")
+    if (job.verdict !== undefined) return yield* fail(job, job.verdict.defect)
   }
-  const [resultName, result] = placeOf(job, setting)
-  const resultKey = resultName === undefined ? undefined : sender.store.layout.result(address, resultName)
-  if (resultKey !== undefined) changes.expected.set(resultKey, result?.modRevision ?? 0)
-  if (result !== undefined) return end(Client.text(result.value))
+  const found = { keys: resultKeysOf(sender.store.layout, address, job), stored: setting.results }
+  const stored = KeyedResults.expect(changes, found)
+  const result = stored && Client.text(stored.value)
+  if (job._tag === "Sent" && result !== undefined) {
+    const outcome = JSON.parse(result) as Outcome
+    const conflict = conflictOf(address, job.message, outcome)
+    if (conflict !== undefined) {
+      return yield* Effect.tap(fail(job, new IdempotencyError(conflict)), Effect.logWarning(conflict))
+    }
+    if (job.message.hasFailed !== true || outcome.isError !== true) return end(result)
+  } else if (result !== undefined) return end(result)
 
-  const { keep, outcome } = yield* handle(setting, job, changes)
-  const { fingerprint, name } = job.message
-  const answer = JSON.stringify(fingerprint === undefined ? outcome : { ...outcome, of: { name, fingerprint } })
-  const isStored = changes.hasWrites || resultKey !== undefined || job._tag === "Sent"
+  const { error, keep, outcome } = yield* handle(setting, job, changes)
+  const { alias, fingerprint, key, name } = job.message
+  const isUnchanged = alias !== undefined && job._tag === "Call" && !changes.hasWrites &&
+    !DerivedKeys.hasCommitted(changes.handler!)
+  const hasResult = key !== undefined && !isUnchanged
+  const answer = JSON.stringify(
+    !hasResult || fingerprint === undefined ? outcome : { ...outcome, of: { name, fingerprint } }
+  )
+  const isStored = changes.hasWrites || hasResult || job._tag === "Sent"
   const bytes = Buffer.byteLength(answer)
   if (bytes > (isStored ? Limits.recordBytesMax : Limits.callBytesMax)) return yield* Effect.die(replyTooLarge(bytes))
-  if (resultKey !== undefined) {
-    const { layout } = sender.store
-    const listed: Records.Finished = { keys: [resultKey.slice(layout.prefix.length)], step: job.message.step }
-    changes.writes
-      .set(resultKey, Buffer.from(answer))
-      .set(
-        layout.finished("idempotencyKeys", (yield* clockOf(sender.store)).forRecords(), sender.nextId()),
-        Records.encode(listed)
-      )
+  if (hasResult) yield* KeyedResults.write(sender, changes, job, found, answer)
+  if (job._tag === "Sent" && outcome.isError === true && job.message.isAwaited !== true) {
+    const line = `${titleOf(address, job.message)} has failed, and is set aside:`
+    return yield* Effect.tap(fail(job, error), Effect.logWarning(line, outcome.output))
   }
   const turn = end(answer, keep)
   const excess = Changes.excessOf({ parts: turn.parts - partsOfGroupCommit + 1, bytes: turn.bytes })
@@ -107,16 +122,6 @@ const collect = Effect.fnUntraced(function*(setting: Setting, job: Job): Effect.
     ? yield* new Blocked({ message: Reserve.refusal })
     : turnOf(job, new Changes.Changes(), JSON.stringify({ refused: Reserve.refusal }))
 })
-
-/** The name of the result of a job, and what is stored there. A result of an earlier release names no call, and counts for all. */
-const placeOf = (
-  job: Job,
-  { results: [first, spare] }: Setting
-): readonly [name: string | undefined, stored: Client.KeyValue | undefined] => {
-  const { fingerprint, name } = job.message
-  const holder = first && fingerprint !== undefined ? Records.decode<Outcome>(first).of?.name : undefined
-  return spare !== undefined || (holder ?? name) !== name ? [spareNameOf(job), spare] : [resultNameOf(job), first]
-}
 
 /** A run that is interrupted to free space needs its compensations. */
 const isUndo = ({ message: { step } }: Job): boolean => step !== undefined && Format.isUndoKey(step[2])
@@ -137,9 +142,9 @@ const hasSpace = (
 /** If the handler fails with an error of its call, that is the outcome, and its changes are dropped. */
 const handle = Effect.fnUntraced(function*(
   { instance, sender, stateKey }: Setting,
-  { _tag, message }: Job,
+  { message }: Job,
   changes: Changes.Changes
-): Effect.fn.Return<{ readonly outcome: Outcome; readonly keep?: Turn["keep"] }, Blocked> {
+): Effect.fn.Return<{ readonly outcome: Outcome; readonly keep?: Turn["keep"]; readonly error?: unknown }, Blocked> {
   const { address, behaviour: { calls, timeoutMillis } } = instance
   const payload = yield* Codecs.payloadOf(calls, message)
   const codecs = calls.get(message.name)!
@@ -178,39 +183,28 @@ const handle = Effect.fnUntraced(function*(
           )
         )
     )
-    if (_tag === "Sent" && message.isAwaited !== true) {
-      yield* Effect.logWarning(`${titleOf(address, message)} has failed, and no caller waits for it:`, output)
-    }
-    return { outcome: { isError: true, output } }
+    return { outcome: { isError: true, output }, error: result.failure }
   }
   own.moveTo(changes)
   if (instance.isCleared || changes.appended !== undefined) {
     yield* Writing.ofHandler(sender, changes, address, instance.isCleared)
   }
-  if (instance.isCleared) yield* NamedTimers.warnOfLeft(sender, changes, address)
+  const { timersSinceClear } = changes.handler!
+  if (timersSinceClear !== undefined) yield* ClearedTimers.cancel(sender, changes, address, timersSinceClear)
   const { isChanged, keep, text } = yield* instance.end()
   if (isChanged) changes.writes.set(stateKey, text === undefined ? undefined : Buffer.from(text))
   return { outcome: { output: yield* codecs.success.encode(result.success) }, keep }
 })
 
-/** A sent message leaves nothing behind, unless it has failed or its sender waits for the reply. */
+/** Takes a sent message out of its inbox. It leaves nothing behind, unless its sender waits for the reply. */
 const finish = ({ nextId, store: { layout } }: Sender, changes: Changes.Changes, job: Sent, answer: string): void => {
-  const { entry: { created, key, record }, message, verdict } = job
-  const reply = (exit: Reply.WithExitEncoded["exit"]): Reply.WithExitEncoded => ({
-    _tag: "WithExit",
-    id: nextId(),
-    requestId: record.envelope.requestId,
-    exit
-  })
+  const { entry: { created, key, record }, message } = job
+  const { requestId } = record.envelope
   changes.created.set(key, created)
   changes.writes.set(key, undefined)
-  if (verdict !== undefined) {
-    // A timer has gone on without this message, so a retry must not take it for a replaced one.
-    const plain = { ...record, envelope: { ...record.envelope, payload: { ...message, timer: undefined } } }
-    const cause = [{ _tag: "Die", defect: Codecs.encodeDefectWithStack(verdict.defect) }] as const
-    FinalReplies.fail(layout, changes, plain, reply({ _tag: "Failure", cause }))
-  } else if (message.isAwaited === true) {
-    FinalReplies.write(layout, changes, record, reply({ _tag: "Success", value: JSON.parse(answer) }))
+  if (message.isAwaited === true) {
+    const exit = { _tag: "Success", value: JSON.parse(answer) } as const
+    FinalReplies.write(layout, changes, record, { _tag: "WithExit", id: nextId(), requestId, exit })
   } else if (record.isSingle !== true) changes.writes.set(layout.request(Records.nameOf(record)), undefined)
 }
 

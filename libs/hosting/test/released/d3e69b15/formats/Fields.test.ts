@@ -51,6 +51,15 @@ const addedLater: ReadonlyArray<string> = [
   "Format.Row.entries",
   "Format.Span.retriedAt",
   "State.Stored.fields",
+  "Message.Message.hasFailed",
+  "Message.Message.isTimer",
+  "Message.Message.alias",
+  "Message.Message.heldBy",
+  "Records.Finished.heldBy",
+  "NamedTimers.Pointer.failed",
+  "Records.Finished.ticks",
+  "Records.Notice.remedy",
+  "Records.Notice.status=\"paused\"",
   "dkv/Stray/",
   "dkv/seed"
 ]
