@@ -23,7 +23,7 @@ export type Action =
   /** Tells the attempt of the step to end. Its answer is still `Attempted`. */
   | { readonly _tag: "Abort"; readonly step: Step }
   /** Gives up the places of a step that has no attempt. The answer is `Attempted`, with this outcome. */
-  | { readonly _tag: "Release"; readonly step: Step; readonly attempted: Attempted }
+  | { readonly _tag: "Release"; readonly step: Step; readonly attempted: Exclude<Attempted, { _tag: "Result" }> }
   /** Stores that the run is undoing, and interrupts its children if it is interrupted. The answer is `Marked`. */
   | { readonly _tag: "MarkUndoing"; readonly failure: Exits.Json | undefined }
   /** Ends the body, and runs its finalizers. The answer is `Rest`. */
