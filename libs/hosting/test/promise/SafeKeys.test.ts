@@ -48,7 +48,8 @@ it("a start with another payload is refused, and generated defaults do not count
 
 it("a run that has continued is compared with its first start", async () => {
   const Count = workflow("Count", {
-    key: (_: { n: number }) => "a",
+    payload: z.object({ n: z.int() }),
+    key: () => "a",
     run: async (run, { n }): Promise<number> => n < 2 ? await run.continueWith({ n: n + 1 }) : n
   })
   const app = await open({ workflows: [Count] })

@@ -7,7 +7,7 @@
 import * as Limits from "@dkv/shards/base/Limits"
 import * as RetryAfter from "@dkv/shards/base/time/RetryAfter"
 import * as Exits from "../journal/Exits.ts"
-import * as Format from "../journal/Format.ts"
+import type * as Format from "../journal/Format.ts"
 import type { Attempted } from "./Input.ts"
 import * as Reopening from "./inner/Reopening.ts"
 import * as Results from "./Results.ts"

@@ -115,7 +115,9 @@ export const make = ({ isAlive, isOlder, recorder }: Pick<Host, "isAlive" | "isO
     const flow = flowOf(series) as (typeof asyncFlows)[number]
     const event = series.style === "async" ? Message : EffectMessage as never
     if (kind === "emit") return sender.emit(flow, key, event, `event ${id}`)
-    if (kind === "execute") return sender.execute!(flow, { key, id, round: 0 }, isOlder ? undefined : { ifExists: "keep" })
+    if (kind === "execute") {
+      return sender.execute!(flow, { key, id, round: 0 }, isOlder ? undefined : { ifExists: "keep" })
+    }
     return sender.start(
       flow,
       { key, id, round: 0 },
