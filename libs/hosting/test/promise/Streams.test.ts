@@ -190,7 +190,10 @@ it("a retry that appends nothing replaces the failed attempt too, and server-sen
   await app.execute(Flow, one)
   expect(await valuesOf(app.read(Flow, "one", Lines))).toEqual([])
   const headers = { "last-event-id": "0-0" }
-  expect((await app.fetch(new Request("http://localhost/stream/Flow/one/Lines", { headers }))).status).toBe(204)
+  expect(
+    (await app.fetch(new Request("http://localhost/stream/Flow/one/Lines", { headers }), { authorize: "public" }))
+      .status
+  ).toBe(204)
 })
 
 it("an attempt that a deploy has cut off is skipped", async () => {
