@@ -110,7 +110,8 @@ test(
   Effect.fnUntraced(function*() {
     const { ask, process, store } = yield* start
     yield* process(Shop.layer)
-    yield* ask("POST /execute/Order?timeout=1s", { id: "audited" })
+    // A watch brings the catalog of the runner.
+    yield* Runners.until(ask("POST /execute/Order?timeout=1s", { id: "audited" }), ([status]) => status !== 503)
     for (const id of ["audited", undefined]) {
       const check = (event: string, value?: unknown, name = "Order") =>
         EventChecks.checked(store, { name, id }, { action: "signal", event, value })

@@ -54,11 +54,11 @@ it("a program is printed in its style, with both releases and its schedule", () 
   assert.strictEqual(
     Source.of({ ...scenarioOf(program), faults: [{ kind: "deploy", atMillis: 1000 }] }, program),
     `// the first release
-const A = workflow("A", { async run(run, { round }) {
+const A = workflow("A", { onError: "fail", async run(run, { round }) {
 ${race}
 } })
 // the next release
-const A = workflow("A", { async run(run, { round }) {
+const A = workflow("A", { onError: "fail", async run(run, { round }) {
   if (await run.since("since1")) {
     await run.step("step1", work, { undo })
   } else {
