@@ -60,7 +60,7 @@ export const all: Readonly<Record<string, Kind>> = {
       phase([emit("go")], "reserve, pay, undo pay, ask, undo reserve", "failed")
     ]
   },
-  // Its undo follows a promise, so today's runners store `lateCompensations` and `order`.
+  // A branch adds its compensation.
   audited: {
     ...refused,
     phases: [
@@ -77,13 +77,13 @@ export const all: Readonly<Record<string, Kind>> = {
       phase([emit("nudge")], "reserve, pay, pack, ship", "completed")
     ]
   },
-  // The added step runs at the next replay. A run that stays in memory has none.
+  // It has passed the guard of the added step.
   added: {
     ...shipped,
     phases: [
       paid("added"),
-      phase(["deploy", emit("nudge")], /^reserve, pay, (check, pack|pack(, check)?)$/),
-      phase([emit("go")], /^reserve, pay, (check, pack|pack(, check)?), ship$/, "completed")
+      phase(["deploy", emit("nudge")], "reserve, pay, pack"),
+      phase([emit("go")], "reserve, pay, pack, ship", "completed")
     ]
   },
   paused: {

@@ -110,12 +110,12 @@ const body = async (run: Run<Payload>, { id, kind, round = 1 }: Payload): Promis
       throw new Failure("refused")
     case "audited": {
       const addUndo = (): void => run.undo(() => step(run, "ask").then(() => run.wait(Go)))
-      await Promise.all([step(run, "pay").then(() => sleep(1)).then(addUndo), run.wait(Nudge)])
+      await Promise.all([step(run, "pay").then(addUndo), run.wait(Nudge)])
       throw new Failure("refused")
     }
     default:
       // This file stands for a deploy that adds the step.
-      if (existsSync(`${id}.deployed`)) await step(run, "check")
+      if (existsSync(`${id}.deployed`) && await run.since("check")) await step(run, "check")
       await step(run, "pay")
       await run.wait(Nudge)
       await step(run, "pack")
