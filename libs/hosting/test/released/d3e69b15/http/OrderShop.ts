@@ -35,6 +35,7 @@ const Order = workflow("Order", {
   payload: z.object({ id: z.string(), kind: z.enum(["quick", "refused", "buggy", "paused", "waiting"]) }),
   key: ({ id }) => id,
   events: [Approved],
+  onError: "fail",
   async run(run, { id, kind }) {
     const pay = (): string => {
       if (kind === "paused") throw new Error("no answer")

@@ -4,8 +4,9 @@ import * as Requests from "./Requests.ts"
 import { shop } from "./Shop.ts"
 
 const changed = {
-  // An idempotency key comes again with another payload.
-  117: { status: 409, body: { code: "aborted" } }
+  // The key of a run comes again with another payload.
+  93: { status: 409, body: { code: "aborted" } },
+  135: { status: 409, body: { code: "aborted" } }
 }
 
 it("each request gets the answer that d3e69b15 has given", () =>
