@@ -114,7 +114,7 @@ test("one with runs opens on those, and a tile leads to the stack of a failing s
   await checkLook(page, "overview")
 })
 
-test("a run that has died shows its stack, and is saved to a file that a test replays", async (page) => {
+test("a run that has met a bug shows its stack, and is saved to a file that a test replays", async (page) => {
   await page.goto(home)
   await follow(page, "Bill · empty/1")
   await page.getByRole("alert").filter({ hasText: "at addUpTheInvoice" }).waitFor()
@@ -126,7 +126,7 @@ test("a run that has died shows its stack, and is saved to a file that a test re
   assert.strictEqual(download.suggestedFilename(), "Bill-empty_1.json")
   await using local = await serveTest({ workflows: [Billing.Bill] })
   expect(await local.replay(await download.path())).toMatchObject({
-    status: "failed",
+    status: "paused",
     error: { stack: expect.stringContaining("at addUpTheInvoice") }
   })
 })

@@ -71,7 +71,7 @@ test("a restart does not take the result of a child that was undone", function*(
 
 test("a step that has timed out is undone in a run that succeeds", function*(flows) {
   const card = Workflows.step("card", ({ attempt }) => attempt < 4 ? no : note("card"), {
-    retry: { delay: 5000 },
+    retry: { delay: 2000 },
     undo: () => note("undo card")
   })
   yield* flows.deploy(program(ok(Effect.timeoutOrElse(card, { duration: 1000, orElse: () => step("invoice") }))))
@@ -92,7 +92,7 @@ test("a step that fails after its attempts is undone or reported", function*({ d
   assert.isNotEmpty([...seen, ...logged("is not undone")])
 })
 
-test("a run that has died after a raceAll is undone across a handover", function*(flows) {
+test("a run that has failed after a raceAll is undone across a handover", function*(flows) {
   const race = DurableDeferred.raceAll({
     name: "race",
     success: Schema.String,
@@ -104,11 +104,11 @@ test("a run that has died after a raceAll is undone across a handover", function
       step("pay"),
       Workflows.step("hold", Effect.void, { undo: () => Effect.sleep(2000) }),
       race,
-      Effect.die("typo")
+      no
     )
   )
   yield* Effect.all([flows.deploy(layer), flows.suspend(), flows.signal(), Effect.sleep(1000), flows.deploy(layer)])
-  yield* ends(flows, "died: typo; pay,undo pay")
+  yield* ends(flows, "failed: no; pay,undo pay")
 })
 
 test("an interrupt does not drop a step in a finalizer", function*(flows) {
