@@ -32,7 +32,7 @@ it.live("git takes no private key, key ring or backup that dkvctl writes", () =>
       "keys/.gitignore",
       "keys/[early]_key.pem"
     ])
-    yield* serve(member)
+    yield* logged(yield* serve(member), /serving clients/)
     yield* run("dkvctl gossip keygen late")
     yield* run("dkvctl gossip keyring create")
     for (const name of ["monday.dkv", "tuesday.dkv", "snapshot.db"]) yield* run(`dkvctl backup save ${name}`)
