@@ -206,7 +206,8 @@ export const planted: ReadonlyArray<Planted> = [
   },
   {
     name: "call an actor at each replay of a workflow",
-    breaks: [rules.twice],
+    // The run pauses after its first call, because that is no operation of its turn.
+    breaks: [rules.twice, rules.workflow],
     file: "libs/workflows/src/steps/ActorSteps.ts",
     find: ": inBody(body, fiber)",
     replace: ": outside()"
