@@ -89,7 +89,7 @@ export const finalize = (state: State, end: BodyEnd | undefined): void => {
   else state.act({ _tag: "MarkUndoing", failure: ending._tag === "Failure" ? ending.exit : undefined })
 }
 
-/** A step that the run has given up may have taken effect, and its undo needs a result. */
+/** A step without a result may have taken effect, but its undo needs that result. */
 const pausesAtUnknown = (state: State): boolean => {
   if (state.journal.isUndoing || state.late !== undefined) return false
   const unknown = state.steps.in.parked.values().filter(Attempts.isUnknown).toArray()
