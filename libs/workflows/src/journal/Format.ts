@@ -40,6 +40,10 @@ export interface Entry extends OlderFields {
   readonly seed?: string | undefined
   /** A replay need not take it. */
   readonly isOptional?: true | undefined
+  /** Of the memo that begins the undoing: its turn has thrown the interrupt into the body. */
+  readonly isThrown?: true | undefined
+  /** Of a child: it has lost a race, and no code awaits it. */
+  readonly hasLost?: true | undefined
   /** The body has stopped waiting for it, and it was cut off. */
   readonly isDropped?: true | undefined
   /** An operator has let the code pass it. */
@@ -230,6 +234,8 @@ export interface Row extends Records.Request {
   readonly generation?: number | undefined
   /** In the start of a run that has taken the place of another: about the revision of that. Its key is older. */
   readonly replacedAt?: number | undefined
+  /** In such a start: the ids of earlier starts whose events it has taken over. */
+  readonly inherited?: ReadonlyArray<string> | undefined
   /** In the first message of a start: the run had no other key then. */
   readonly isFirstKey?: true | undefined
   /** In the message of a direct start that was recovered: a step may have begun that has no entry. See `SharedJournal.ts`. */
@@ -299,12 +305,19 @@ export const queuedTag = "Queued"
 export const control = {
   interrupt: "Workflow/InterruptSignal",
   interruptNow: "dkv/InterruptNow",
+  /** Its value is an `InterruptMode`. That of `interrupt` may be one too. */
+  interruptMode: "dkv/InterruptMode",
   kill: "dkv/Kill",
   restart: "dkv/Restart",
   skip: "dkv/Skip",
   /** `Head.undoing` in layout 1. */
   compensating: "dkv/Compensating"
 } as const
+
+/** `throw`: an async body gets the interrupt as an error, before its undos run. `undo`: only those run. */
+export const interruptModes = ["throw", "undo"] as const
+
+export type InterruptMode = (typeof interruptModes)[number]
 
 /** Whether a step with this key undoes another one, or is part of a compensation. */
 export const isUndoKey = (key: string): boolean => /^\w+\/undo:? /.test(key)

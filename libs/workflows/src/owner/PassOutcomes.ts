@@ -42,6 +42,8 @@ export const finish = Effect.fnUntraced(function*(run: Loaded, schemas: Exits.Sc
   const ticket = journal.entries.get(Format.keyOf(Format.limitStep))?.ticket
   if (ticket !== undefined) yield* run.shared.limiter.release(run.lock, ticket)
   const undoing = journal.head?.undoing && { hasCompensations: journal.head.undoing.hasCompensations }
+  const isReplaced = journal.isInterrupted && journal.unread.size > 0 &&
+    (yield* persistently("read a workflow")(RunRequests.find(store, address)))?.isReplaced === true
   let folded: Array<string> = []
   yield* writer.commit((changes) => {
     rows.setStatus(changes, { status, since, undoing, waits: undefined }, { _tag: "Complete", exit })
@@ -58,7 +60,7 @@ export const finish = Effect.fnUntraced(function*(run: Loaded, schemas: Exits.Sc
     else for (const parent of parents) wakeParent(run, changes, parent)
   })
   for (const key of folded) writer.add({ fill: ({ writes }) => void writes.set(key, undefined) })
-  if (journal.unread.size > 0) yield* warnOfUnread(journal)
+  if (journal.unread.size > 0) yield* warnOfUnread(journal, isReplaced)
   yield* KeptChildren.release(run.shared, journal)
   if (exit._tag === "Success") return void counts.completed++
   const defect = exit.cause.find((reason) => reason._tag === "Die")
@@ -69,8 +71,8 @@ export const finish = Effect.fnUntraced(function*(run: Loaded, schemas: Exits.Sc
 })
 
 /** It is logged for each run, because their senders were told that they are stored. */
-export const warnOfUnread = ({ start, unread }: Journal): Effect.Effect<void> => {
-  const lost = unread.all.filter((event) => !isPending(event, start))
+export const warnOfUnread = ({ start, unread }: Journal, isReplaced = false): Effect.Effect<void> => {
+  const lost = unread.all.filter((event) => !isPending(event, start) && !(isReplaced && event.start !== undefined))
   const names = [...new Set(lost.map(({ name }) => name))].slice(0, Limits.largestTypesShown).join(", ")
   return lost.length === 0 ? Effect.void : Effect.logWarning(
     `${

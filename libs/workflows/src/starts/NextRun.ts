@@ -6,7 +6,8 @@
  * 2. When it has finished, or if there is none, the next run begins: that of the replacement, or else that of the oldest request.
  * 3. One commit puts the new start in the place of the old one, and deletes its request. So a reader always finds a run, and
  *    each request begins at most one.
- * 4. The new run gets the events that were sent since its request, and those of all other requests.
+ * 4. The new run gets the events that were sent since its request, and those of all other requests. After a replacement, it also gets
+ *    the one that has begun the old run.
  */
 import { Client, type ClientError } from "@dkv/client"
 import { Effect, Option, Stream } from "effect"
@@ -135,7 +136,8 @@ const begin = Effect.fnUntraced(function*(
 ) {
   const { commits, store: { layout } } = access
   const address: Address = (found ?? next).start.envelope.address
-  const remove = found && (yield* PreviousRun.clear(access, found, next.revision))
+  const isCutShort = replacementRevision > 0 && replacementRevision < (found?.replied ?? 0)
+  const remove = found && (yield* PreviousRun.clear(access, found, next.revision, isCutShort))
   if (found !== undefined && remove === undefined) return
   // The event of a replacement may be behind others, and the run may end before it. With another id, the run leaves that request.
   const { requestId } = next.start.envelope
@@ -145,14 +147,15 @@ const begin = Effect.fnUntraced(function*(
     ...next.start,
     envelope,
     isListed: true,
-    replacedAt: found && Math.max(found.replied, next.revision)
+    replacedAt: found && Math.max(found.replied, next.revision),
+    inherited: remove?.inherited.length ? remove.inherited : undefined
   }
   const [key, value] = [layout.keyed(address, "run", ""), Records.encode(start)]
   yield* commits.attempt((changes) => {
     const { expected, writes } = changes
     expected.set(layout.replacement(address), replacementRevision).set(next.key, next.revision)
     if (remove === undefined) expected.set(key, 0)
-    else remove(changes)
+    else remove.fill(changes)
     // A handler may have sent an interrupt to a run that was removed before its commit.
     if (remove === undefined) writes.set(layout.keyed(address, "deferred", Format.control.interrupt), undefined)
     for (const used of [next.key, StartRequests.keyOf(layout, address, envelope.requestId), ...plain]) {

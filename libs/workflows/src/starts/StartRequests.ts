@@ -90,4 +90,5 @@ export const notify = (layout: Layout, changes: Changes.Changes, id: string, add
 
 /** Whether a request stands behind this unread event. An event has no further one after it has begun a run itself. */
 export const isPending = (event: Format.Queued, start: Format.Row | undefined): boolean =>
-  event.start !== undefined && event.start !== start?.envelope.requestId
+  event.start !== undefined && event.start !== start?.envelope.requestId &&
+  start?.inherited?.includes(event.start) !== true
