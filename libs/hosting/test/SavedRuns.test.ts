@@ -392,3 +392,36 @@ it("a file still works after the key of its run and of a child was replaced", as
   await test.skip(0)
   expect(await test.workflows.show(Flow, "user@example.org")).toMatchObject({ result: ["sent", true] })
 })
+
+it("a finished run replays the catch that has got its interrupt", async () => {
+  const Flow = flowOf((run) => run.wait(Go).catch(() => run.step("refund", () => {})))
+  const { app, save } = await production({ workflows: [Flow] })
+  await app.start(Flow, { id: "a" })
+  await app.skip("1 minute")
+  await app.workflows.repair(Flow, "a", { action: "interrupt", mode: "throw" })
+  await app.skip("1 minute")
+  const { difference, status } = await (await open({ workflows: [Flow] })).replay(await save())
+  expect([status, difference]).toEqual(["failed", undefined])
+})
+
+it("a run of an older layout that has relied on a foreign promise pauses with its line, until that is gone", async () => {
+  const { result: _, rows, steps: [pay], ...saved } = JSON.parse(
+    readFileSync(new URL("savedRun1.json", import.meta.url), "utf8")
+  )
+  const start = rows.filter(({ key }: { key: string }) => key !== "Go")
+  const file = write(JSON.stringify({ ...saved, status: "suspended", steps: [pay], rows: start }))
+  const release = (isBroken: boolean) =>
+    flowOf(async (run) => {
+      const paid = await run.step("pay", () => 0)
+      if (isBroken) await new Promise((resolve) => setTimeout(resolve, 1))
+      return [paid, await run.wait(Go)]
+    })
+  const [Broken, Fixed] = [release(true), release(false)]
+  const app = await open({ workflows: [Broken] })
+  await app.load(file)
+  await app.emit(Broken, "a", Go)
+  await expect(app.execute(Broken, { id: "a" })).rejects.toThrow(/is paused: .*SavedRuns.test.ts:\d+: its body/)
+  await app.deploy({ workflows: [Fixed] })
+  await app.workflows.repair(Fixed, "a", { action: "resume" })
+  expect(await app.execute(Fixed, { id: "a" })).toEqual([7, true])
+})

@@ -136,7 +136,7 @@ const repair = Effect.fnUntraced(function*<Given extends Names>(
   yield* warn(message)
 })
 
-const plain = <Action extends "resume" | "interrupt" | "kill" | "purge">(action: Action) =>
+const plain = <Action extends "resume" | "kill" | "purge">(action: Action) =>
   Command.make(action, target, (given) => repair(given, {}, () => ({ action })))
 
 const resume = plain("resume").pipe(help(
@@ -144,7 +144,18 @@ const resume = plain("resume").pipe(help(
   "Finished steps keep their results. Exit code 1 if it has another status."
 ))
 
-const interrupt = plain("interrupt").pipe(help(
+const mode = Flag.Literals("mode", ["throw", "undo"]).pipe(
+  Flag.withDescription(
+    "Whether the catch and finally blocks of the run get the interrupt. By default, its workflow decides"
+  ),
+  Flag.optional
+)
+
+const interrupt = Command.make(
+  "interrupt",
+  { ...target, mode },
+  (given) => repair(given, {}, () => ({ action: "interrupt", mode: Option.getOrUndefined(given.mode) }))
+).pipe(help(
   "Stop a run, and undo its steps",
   "A step that works ends first. The command does not wait. Exit code 1 if the run has finished."
 ))

@@ -378,7 +378,12 @@ export const group = HttpApiGroup.make("actors").add(
     from: optional(Text, "The first step that runs again. By default all do")
   }),
   ...action("skip", ["Let a blocked run pass a recorded step"], { step: Text }, { step: "notify" }),
-  ...action("interrupt", ["Stop a run, and undo its steps"], {}),
+  ...action("interrupt", ["Stop a run, and undo its steps"], {
+    mode: optional(
+      Schema.Literals(["throw", "undo"]),
+      "Whether its catch and finally blocks run. By default, its workflow decides"
+    )
+  }),
   ...action("kill", ["End a run without undoing its steps"], {}),
   ...action("purge", ["Remove a finished run with its steps"], {})
 )

@@ -36,7 +36,7 @@ it.for(["start", "execute"] as const)(
   async (way) => {
     const { paid, Pay } = payments()
     const Flow = flowOf(async (run): Promise<void> => {
-      await run[way](Pay, { id: "a" })
+      await run[way](Pay, { id: "a" }, { ifExists: "keep" })
       await run.sleep("period", "4 days")
       await run.continueWith({ id: "a" } as never)
     })

@@ -141,3 +141,21 @@ it.each([[undefined, "paused"], [false, "completed"], [true, "suspended"]] as co
     expect((await app.workflows.show(Flow, "a")).status).toBe(status)
   }
 )
+
+it.each([
+  ["has executed", "1 minute", "paused"],
+  ["has left running", "3 days", "completed"]
+])("a round asks for the child that an earlier one %s", async (_, time, status) => {
+  const Charge = workflow("Charge", { key: () => "a", run: (run) => run.sleep("bank", time) })
+  const Plan = workflow("Plan", {
+    key: ({ id }: { id: string; month: number }) => id,
+    async run(run, { month }) {
+      await Promise.race([run.execute(Charge, {}), run.sleep("patience", "2 days")])
+      if (month === 1) await run.continueWith({ id: "a", month: 2 })
+    }
+  })
+  const app = await open({ workflows: [Charge, Plan] })
+  await app.start(Plan, { id: "a", month: 1 })
+  await app.skip("1 week")
+  expect((await app.workflows.show(Plan, "a")).status).toBe(status)
+})

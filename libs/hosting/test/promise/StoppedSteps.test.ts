@@ -35,7 +35,7 @@ it.each(works)(
 )
 
 it.each(works)(
-  "an interrupt aborts an interruptible step that %s, and undoes what has a result",
+  "an interrupt aborts an interruptible step that %s, undoes what has a result, and pauses for what has none",
   async (_, work, expected) => {
     const begun = Promise.withResolvers<void>()
     const undone: Array<unknown> = []
@@ -49,6 +49,11 @@ it.each(works)(
     await app.start(Flow, one)
     await begun.promise
     await app.workflows.repair(Flow, "one", { action: "interrupt" })
+    if (!expected) {
+      await expect(app.execute(Flow, one)).rejects.toThrow(/is paused: the step "answer" has no result/)
+      expect(undone).toEqual([])
+      await app.workflows.repair(Flow, "one", { action: "resume" })
+    }
     await expect(app.execute(Flow, one)).rejects.toThrow("interrupted")
     expect(undone).toEqual([expected, "paid"].filter(Boolean))
     expect(app.now() - startedAt).toBeLessThan(10_000)

@@ -6,6 +6,7 @@ import { readFileSync } from "node:fs"
 import { stat } from "node:fs/promises"
 import { createServer } from "node:http"
 import type { AddressInfo } from "node:net"
+import pLimit from "p-limit"
 import { setTimeout as delay } from "node:timers/promises"
 import { beforeEach, expect, it, onTestFinished, vi } from "vitest"
 import { z } from "zod"
@@ -290,4 +291,21 @@ it.each<[string, Code]>([
   await app.start(Flow, { id: "a" })
   await app.emit(Flow, "a", Go)
   expect(await app.execute(Flow, { id: "a" })).toBe(true)
+})
+
+it("a forgotten branch pauses its run also beside an async function that has lost", async () => {
+  const Flow = flowOf(async (run) => {
+    await Promise.race([(async () => await run.sleep("slow", "1 day"))(), run.step("fast", () => {})])
+    await run.step("list", () => {})
+    void (async () => await run.step("mail", () => {}))()
+  })
+  await expect((await open({ workflows: [Flow] })).execute(Flow, { id: "a" })).rejects.toThrow(/is paused: .*"mail"/)
+})
+
+it.each([1, 2])("the losers in a queue of %i pause nothing", async (places) => {
+  const Flow = flowOf(async (run) => {
+    const limit = pLimit(places)
+    return await Promise.any(["a", "b", "c", "d"].map((name) => limit(async () => await run.step(name, () => name))))
+  })
+  expect(await (await open({ workflows: [Flow] })).execute(Flow, { id: "a" })).toBe("a")
 })

@@ -10,13 +10,17 @@ import { MissingAwaits } from "./checks/MissingAwaits.ts"
 import type { Failure } from "./Failure.ts"
 import type { OperationPromise } from "./OperationPromise.ts"
 import { LostEvents } from "./races/LostEvents.ts"
+import type { InterruptMode } from "@dkv/workflows/journal/Format"
+import { Interrupt } from "./Interrupt.ts"
 
 export class BodyBridge extends Bridge implements AsyncDriver {
   override readonly body: Body
   readonly awaits: MissingAwaits
+  onInterrupt: InterruptMode | undefined
   /** The code of dkv that the function calls is part of the body too. */
   private readonly inner: AsyncContexts.Code
   private ownLostEvents: LostEvents | undefined
+  private interrupt: Interrupt | undefined
   private hasFailed = false
 
   constructor(owner: Owner, context: Bridge["context"], onEnd: End<Failure>, body: Body) {
@@ -30,6 +34,18 @@ export class BodyBridge extends Bridge implements AsyncDriver {
   /** Made when the function first races, or waits for an event. */
   get lostEvents(): LostEvents {
     return this.ownLostEvents ??= new LostEvents(this.body)
+  }
+
+  get isCatching(): boolean {
+    return !this.isOver && this.interrupt?.isOpen === true
+  }
+
+  throwInterrupt(mayAsk: boolean): void {
+    const { error } = this.interrupt = new Interrupt(this.body, mayAsk)
+    for (const operation of [...this.open].filter(({ isSettled }) => !isSettled)) {
+      this.withdraw(operation)
+      operation.fail(error)
+    }
   }
 
   onRest(): string | undefined {
@@ -46,6 +62,7 @@ export class BodyBridge extends Bridge implements AsyncDriver {
 
   /** Ends an operation whose result the function no longer wants. */
   withdraw(operation: OperationPromise<unknown>): void {
+    this.interrupt?.onWithdrawn(operation)
     if (!this.isOver && this.open.delete(operation) && !operation.isSettled) this.apart(operation.cancel!)
   }
 
@@ -55,13 +72,13 @@ export class BodyBridge extends Bridge implements AsyncDriver {
    *     guests.forEach(async (guest) => await run.step("mail", …)); return
    */
   override async complete(): Promise<void> {
-    if (!this.mayOperate()) return
+    if (this.interrupt !== undefined || !this.mayOperate()) return
     const isOpen = ({ isSettled, kind }: OperationPromise<unknown>): boolean => kind === "work" && !isSettled
     let left = this.open.values().find((one) => isOpen(one) && one.name !== undefined && !one.isHandled)
     if (left === undefined) {
       await super.complete()
-      if (this.ownLostEvents?.hasPendingLoser === true) return
-      left = this.open.values().find((one) => isOpen(one) && !one.hasLost && !one.consumers.isAbandoned)
+      const wanted = [...this.open].filter((one) => !one.isSettled && !one.hasLost && !one.consumers.isAbandoned)
+      left = (this.ownLostEvents?.losers.notOfLosers(wanted) ?? wanted).find(isOpen)
     }
     if (left !== undefined) this.body.surroundings.breach ??= textOf(this.awaits.lineOf(left), leftStep(left.name))
   }
@@ -77,7 +94,9 @@ export class BodyBridge extends Bridge implements AsyncDriver {
     const { exit, outcome } = this.body
     if (this.isOver && exit?._tag === "Failure" && outcome?._tag === "Finished") this.warn(lateUndo, true)
     // A foreign promise may end while the run is undone.
-    return this.body.isInTurn() && this.mayOperate()
+    if (!this.body.isInTurn() || !this.mayOperate()) return false
+    this.interrupt?.onUndo()
+    return true
   }
 
   /** A line needs no turn. */
@@ -90,11 +109,13 @@ export class BodyBridge extends Bridge implements AsyncDriver {
     return AsyncContexts.as(this.inner, code)
   }
 
-  protected override mayOperate(): boolean {
+  protected override mayOperate(operation?: OperationPromise<unknown>): boolean {
     // The loser of a race may go on after the end of the function.
     if ((this.isOver && this.body.outcome === undefined) || !this.body.isInTurn()) return false
     this.ownLostEvents?.onEffect()
-    return true
+    if (operation === undefined) return true
+    this.ownLostEvents?.losers.onAsk(operation)
+    return this.interrupt?.onAsk(operation) ?? true
   }
 
   /** A body that leaves the memory must not run its `catch` and `finally`, so its promises stay pending. */
@@ -104,12 +125,14 @@ export class BodyBridge extends Bridge implements AsyncDriver {
 
   protected override onSettled(operation: OperationPromise<unknown>, isSuccess: boolean): void {
     super.onSettled(operation, isSuccess)
+    this.ownLostEvents?.losers.onResult(operation)
     if (operation.kind === "wait") this.lostEvents.onWaitEnded(operation)
   }
 
   /** After a failure, the other branches of the body get the results of their work, and so add their compensations. */
   protected override end(exit: Exit.Exit<unknown, Failure>): void {
     if (this.hasFailed || (this.isOver && this.body.outcome === undefined) || !this.body.isInTurn()) return
+    if (this.interrupt !== undefined) return this.interrupt.onEnd(exit).forEach((queued) => this.withdraw(queued))
     if (Exit.isSuccess(exit) || this.body.state.isUndoing) return super.end(exit)
     this.hasFailed = true
     this.apart(() => this.onEnd(exit))
@@ -131,7 +154,7 @@ export class BodyBridge extends Bridge implements AsyncDriver {
 
 const lateAwait = "it awaits work of the body, which has ended: await that before run.undo"
 
-const skippedUndo = (name: string | undefined): string =>
+export const skippedUndo = (name: string | undefined): string =>
   `ends a compensation early, because that awaits ${
     name === undefined ? "work of the body" : `the step "${name}"`
   }, which has no result. The other compensations go on`

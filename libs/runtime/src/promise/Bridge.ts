@@ -9,6 +9,7 @@ import { nextTick } from "@dkv/workflows/body/BodyScheduler"
 import { Failure } from "./Failure.ts"
 import { type Kind, OperationPromise } from "./OperationPromise.ts"
 import * as UnhandledRejections from "./UnhandledRejections.ts"
+import { isInterrupt } from "./Interrupt.ts"
 
 export type Perform = <A>(effect: Effect.Effect<A, unknown, unknown>, kind?: Kind) => Promise<A>
 
@@ -29,6 +30,8 @@ export const current = (): Bridge | undefined => {
 /** A crash would come back with each replay, at each replica. */
 const catchRejections = UnhandledRejections.catcher((error) => {
   const bridge = current()
+  // A branch that nothing awaits ends with its run.
+  if (isInterrupt(error)) return true
   // A shared queue keeps the context of the handler that has first used it. Only the stack shows whose job has failed.
   bridge?.warn(
     `${bridge.isOver ? lateRejection : "has not awaited a promise before it was rejected"}: ${
@@ -133,7 +136,7 @@ export class Bridge implements AsyncContexts.Code {
       if (Exit.isSuccess(exit)) operation.succeed(exit.value as A)
       else operation.fail(Cause.squash(exit.cause))
     }
-    if (!this.mayOperate()) {
+    if (!this.mayOperate(operation)) {
       cutOff()
       return operation
     }
@@ -182,7 +185,7 @@ export class Bridge implements AsyncContexts.Code {
     return AsyncContexts.as(AsyncContexts.other, code)
   }
 
-  protected mayOperate(): boolean {
+  protected mayOperate(_operation?: OperationPromise<unknown>): boolean {
     return !this.isOver
   }
 

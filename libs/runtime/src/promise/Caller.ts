@@ -15,7 +15,7 @@ import * as Changes from "@dkv/shards/storage/Changes"
 import { type Bridge, current, type Perform } from "./Bridge.ts"
 import * as DefinitionChecks from "./checks/DefinitionChecks.ts"
 import { type Kind, OperationPromise } from "./OperationPromise.ts"
-import { HasLost } from "@dkv/workflows/steps/Children"
+import { Awaiter } from "@dkv/workflows/steps/Children"
 import * as StartWithOptions from "@dkv/workflows/starts/StartWithOptions"
 import * as Events from "@dkv/workflows/Events"
 import { repeats } from "@dkv/workflows/steps/WaitSteps"
@@ -282,10 +282,9 @@ export const make = (perform: Perform): Caller => ({
       mistake,
       execution(workflow, payload, (own, copy) => mayDiffer ? StartWithOptions.join(own, copy) : own.execute(copy))
     )
-    const hasLost = (): boolean => result instanceof OperationPromise && result.hasLost
-    const result: Promise<never> = perform(
-      Effect.provideService(executed, HasLost, hasLost)
-    )
+    const awaiter: Awaiter = { hasLost: () => result instanceof OperationPromise && result.hasLost }
+    const result: Promise<never> = perform(Effect.provideService(executed, Awaiter, awaiter))
+    if (result instanceof OperationPromise) result.consumers.onChange = (isWanted) => awaiter.onChange?.(isWanted)
     return result
   },
   emit: (target, key, given, ...[value, options]) => {

@@ -30,10 +30,12 @@ import * as PromisePatches from "./races/PromisePatches.ts"
 import * as AsyncContexts from "@dkv/shards/base/AsyncContexts"
 import * as MistakeWarnings from "@dkv/shards/base/MistakeWarnings"
 import * as Slices from "@dkv/workflows/turns/Slices"
-import { BodyBridge } from "./BodyBridge.ts"
+import { BodyBridge, skippedUndo } from "./BodyBridge.ts"
 import * as Deadlines from "./races/Deadlines.ts"
 import { isPlain } from "./races/LostEvents.ts"
 import { GuardOrder } from "./checks/GuardOrder.ts"
+import { type InterruptMode, interruptModes } from "@dkv/workflows/journal/Format"
+import { isInterrupt } from "./Interrupt.ts"
 
 interface Definition<Payload, Result, Input> extends Omit<Settings<NoInfer<Payload>>, "retention"> {
   /** How long its finished runs are kept. Default: `retention.workflows` of the application. */
@@ -43,6 +45,11 @@ interface Definition<Payload, Result, Input> extends Omit<Settings<NoInfer<Paylo
   readonly key: (payload: Payload) => string
   /** Its events. If it is exposed, its entry in `expose` must say which of them may come over HTTP. */
   readonly events?: ReadonlyArray<Caller.EventType> | undefined
+  /**
+   * With `throw`, an interrupt rejects all that the body awaits, and the undos follow its `catch` and `finally`. With `undo`, only the undos
+   * run. By default, the run pauses if such a block would ask for anything.
+   */
+  readonly onInterrupt?: "throw" | "undo" | undefined
   /** The streams that may be read over HTTP, if the workflow is exposed. */
   readonly streams?: ReadonlyArray<StreamType> | undefined
   readonly run: (run: WorkflowRun<NoInfer<Input>>, payload: Payload) => Promise<Result>
@@ -59,6 +66,7 @@ const checkFields = DefinitionChecks.known(
   "limit",
   "labels",
   "onError",
+  "onInterrupt",
   "run"
 )
 const checkStep = DefinitionChecks.known("timeout", "retry", "limit", "formerly", "undo", "interruptible", "until")
@@ -89,7 +97,10 @@ export const workflow = <Payload extends object, Result, Input = Payload>(
     error: failureSchema,
     idempotencyKey: keyOf
   })
-  const { events = [], labels, limit, onError, retention, streams } = definition
+  const { events = [], labels, limit, onError, onInterrupt, retention, streams } = definition
+  if (onInterrupt !== undefined && !interruptModes.includes(onInterrupt)) {
+    throw new Error(`onInterrupt of ${name} is ${shown(onInterrupt)}: write "throw" or "undo"`)
+  }
   const parsing = <A>(use: (payload: Payload) => A) => (input: unknown): A =>
     use(Schemas.parse(definition.payload, input))
   const effect = Workflows.configure(plain, {
@@ -104,7 +115,7 @@ export const workflow = <Payload extends object, Result, Input = Payload>(
         body.orBlock(Effect.sync(() => ReplayPayloads.parse(body, definition.payload, stored)), unfitPayload),
         (payload) => {
           const key = ReplayPayloads.storedKey(body.state.journal) ?? definition.key(payload)
-          return drive(body, effect, key, (run) => definition.run(run, payload))
+          return drive(body, effect, key, onInterrupt, (run) => definition.run(run, payload))
         }
       )
     )
@@ -116,6 +127,7 @@ const drive = (
   body: Body,
   type: Parameters<typeof Workflows.continueWith>[0],
   key: string,
+  onInterrupt: InterruptMode | undefined,
   code: (run: WorkflowRun<unknown>) => unknown
 ): Effect.Effect<unknown, Failure> => {
   const owner: Step.Owner = { name: type._tag, id: key, body, attempts: new Set() }
@@ -210,6 +222,7 @@ const drive = (
   }
   return runInBody(owner, async (bridge) => {
     first = bridge
+    bridge.onInterrupt = onInterrupt
     const result = await code(run)
     bridge.awaits.onEnd()
     return result
@@ -244,6 +257,7 @@ const compensate = (owner: Step.Owner, compensation: () => unknown): Effect.Effe
       await compensation()
     } catch (error) {
       await bridge.settle()
-      throw error
+      if (!isInterrupt(error)) throw error
+      bridge.warn(skippedUndo(undefined), true)
     }
   }) as Effect.Effect<void>

@@ -5,6 +5,7 @@ import { constants } from "node:os"
 import * as Limits from "@dkv/shards/base/Limits"
 import * as OpenTelemetry from "@dkv/shards/base/OpenTelemetry"
 import * as FrameworkDetection from "./FrameworkDetection.ts"
+import * as Shutdown from "@dkv/shards/base/Shutdown"
 
 /** A terminal and npm both pass Ctrl-C on. So a further signal counts only after this time. */
 const sameSignalMillis = 1000
@@ -48,6 +49,7 @@ const onSignalInStart = (signal: NodeJS.Signals): void => {
 const onSignal = (signal: NodeJS.Signals): void => {
   if (signalledAt === undefined) {
     signalledAt = performance.now()
+    Shutdown.begin(signal)
     void end(process.listenerCount(signal) > 1)
   } else if (performance.now() - signalledAt > sameSignalMillis) {
     process.exit(1)

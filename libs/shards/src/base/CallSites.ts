@@ -22,17 +22,27 @@ export const capture = (callee?: Function, depth = 8): Place => {
  * The file and the line of the program, with source maps applied. Undefined if the stack lacks it, or if a file that `excuses` the
  * program comes first.
  */
-export const lineOf = ({ stack }: Place, excuses: (file: string) => boolean = () => false): string | undefined => {
-  for (const frame of String(stack).split("\n")) {
-    // What an `await` has added is no caller.
-    if (/^\s*at async /.test(frame)) return undefined
-    const [, name, line] = /^\s*at (?:[^(]* \()?(.+?):(\d+):\d+\)?$/.exec(frame) ?? []
-    if (name === undefined) continue
-    const file = pathOf(name)
+export const lineOf = (place: Place, excuses: (file: string) => boolean = () => false): string | undefined => {
+  for (const { file, line } of framesOf(place)) {
     if (excuses(file)) return undefined
     if (!isOfDkv(file) && !isOfPackage(file)) return `${file}:${line}`
   }
   return undefined
+}
+
+/** Whether a package has called the program, as a queue does with its jobs. */
+export const isCalledByPackage = (place: Place): boolean => {
+  const outermost = framesOf(place).toArray().findLast(({ file }) => !isOfRuntime(file) && !file.startsWith("node:"))
+  return outermost !== undefined && isOfPackage(outermost.file) && lineOf(place) !== undefined
+}
+
+function* framesOf({ stack }: Place): Generator<{ readonly file: string; readonly line: string }> {
+  for (const frame of String(stack).split("\n")) {
+    // What an `await` has added is no caller.
+    if (/^\s*at async /.test(frame)) return
+    const [, name, line] = /^\s*at (?:[^(]* \()?(.+?):(\d+):\d+\)?$/.exec(frame) ?? []
+    if (name !== undefined) yield { file: pathOf(name), line: line! }
+  }
 }
 
 /** The package that has called this function. Undefined for the program itself, and for a bundle. `uuid` only passes a call on. */

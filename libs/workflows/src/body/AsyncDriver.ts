@@ -1,4 +1,6 @@
 /** What only the driver of an async function knows, because a promise cannot be interrupted. */
+import type { InterruptMode } from "../journal/Format.ts"
+
 export interface AsyncDriver {
   /** The function has gone as far as it can. Returns why its run must pause, if it must. */
   readonly onRest: () => string | undefined
@@ -6,6 +8,12 @@ export interface AsyncDriver {
   readonly hasUsed: (event: string) => boolean
   /** The keys of the waits whose results it has not used. */
   readonly unread: () => ReadonlyArray<string>
+  /** The option `onInterrupt` of its workflow. */
+  readonly onInterrupt: InterruptMode | undefined
+  /** Rejects all that it awaits. Unless it `mayAsk`, its run pauses if it then asks for anything. */
+  readonly throwInterrupt: (mayAsk: boolean) => void
+  /** Whether it still works after that. */
+  readonly isCatching: boolean
   /** Its branches get no further result. */
   readonly close: () => void
 }

@@ -105,6 +105,8 @@ export class Body {
   private readonly slice: Slices.Slice
   /** What the next slice begins with. */
   private next: (() => void) | undefined
+  /** What follows once the body has handled the interrupt of its run. */
+  private afterCatch: (() => void) | undefined
   private seed: string | undefined
   /** The plain timers since its last result. */
   private timers = 0
@@ -150,6 +152,11 @@ export class Body {
       Context.add(WorkflowEngine.WorkflowInstance, this.instance),
       Context.add(Scheduler.Scheduler, this.fibers)
     )
+  }
+
+  /** Whether its `catch` and `finally` blocks run after an interrupt. */
+  get isCatching(): boolean {
+    return this.afterCatch !== undefined
   }
 
   /** Takes its first turn. */
@@ -256,14 +263,15 @@ export class Body {
     const { journal, turn } = this.state
     const key = `failed undo ${++this.failedUndos}`
     if (turn.kind !== "new" || journal.head?.excused?.includes(key) === true) return
-    const error = new Error(
-      `${what} has failed: ${reason}. Undo that work by hand. Then resume the run, for its other undos`
-    )
+    const text = `${what} has failed: ${reason}. Undo that work by hand. Then resume the run, for its other undos`
+    this.pause(new Error(text), key)
+  }
+
+  /** Drops this turn. A resume excuses what is `unreached`. */
+  pause(error: unknown, unreached?: string): void {
+    const pause = { status: "paused", error, ...unreached !== undefined && { unreached: [unreached] } } as const
     this.instance.abandoned = true
-    this.host.input({
-      _tag: "Drain",
-      outcome: { _tag: "Suspended", pause: { status: "paused", error, unreached: [key] } }
-    })
+    this.host.input({ _tag: "Drain", outcome: { _tag: "Suspended", pause } })
   }
 
   block(reason: string): void {
@@ -285,9 +293,20 @@ export class Body {
     return halt
   }
 
-  /** Ends the body where it waits, and runs its finalizers. */
+  /** Ends the body where it waits, and runs its finalizers. An async function may first get its interrupt as an error. */
   finalize(ending: Ending): void {
-    this.move(() => this.runFinalizers(ending))
+    const { driver, state: { journal, turn } } = this
+    const recorded = turn.entry.isThrown === true ? "throw" : "undo"
+    const mode = turn.kind === "new" ? journal.interruptMode ?? driver?.onInterrupt : recorded
+    const finish = (): void => this.runFinalizers(ending)
+    if (ending._tag !== "Interrupt" || this.exit !== undefined || driver === undefined || mode === "undo") {
+      return this.move(finish)
+    }
+    this.move(() => {
+      this.afterCatch = finish
+      this.host.input({ _tag: "Throw" })
+      driver.throwInterrupt(mode === "throw")
+    })
   }
 
   /** Ends all fibers. Resources are released, but no compensation runs. */
@@ -339,8 +358,13 @@ export class Body {
   private rest(): void {
     const { seed, surroundings, watch } = this
     if (this.outcome !== undefined) return
-    if (this.fibers.hasTasks && surroundings.breach === undefined && this.state.phase._tag !== "Draining") {
-      return Slices.take(this.slice)
+    if (surroundings.breach === undefined && this.state.phase._tag !== "Draining") {
+      if (this.fibers.hasTasks) return Slices.take(this.slice)
+      if (this.afterCatch !== undefined && !this.driver!.isCatching) {
+        this.next = this.afterCatch
+        this.afterCatch = undefined
+        return Slices.take(this.slice)
+      }
     }
     this.host.input({
       _tag: "Rest",
@@ -419,8 +443,7 @@ export class Body {
     }
     const order = Format.keyOf(Format.orderStep)
     if (!finalizers.arrange(journal) && journal.head?.excused?.includes(order) !== true) {
-      const pause = { status: "paused", error: new Error(lacksCompensation), unreached: [order] } as const
-      return this.host.input({ _tag: "Drain", outcome: { _tag: "Suspended", pause } })
+      return this.pause(new Error(lacksCompensation), order)
     }
     instance.suspended = false
     instance.interrupted = journal.isInterrupted && ending._tag !== "Success"

@@ -11,6 +11,7 @@ import * as Exits from "../journal/Exits.ts"
 import type * as Format from "../journal/Format.ts"
 import type { StepOfRun } from "@dkv/shards/storage/Records"
 import type { AsyncResource } from "node:async_hooks"
+import * as Shutdown from "@dkv/shards/base/Shutdown"
 
 export interface Task extends Request, Exits.Schemas {
   /** The services of the code that asks. */
@@ -80,7 +81,8 @@ export const failure = (cause: Cause.Cause<unknown>): Ended => ({
   cause: Cause.squash(cause),
   stack: Exits.stackIn(cause),
   retryAfter: RetryAfter.of(Cause.squash(cause)),
-  isMistake: Cause.squash(cause) instanceof Mistake
+  isMistake: Cause.squash(cause) instanceof Mistake,
+  isByShutdown: Shutdown.hasCaused(Cause.squash(cause))
 })
 
 export const inFiber = (run: (job: Job) => Effect.Effect<Ended, unknown>): Work => (job) => {

@@ -39,7 +39,12 @@ export const end = (state: State, step: Step, attempted?: Attempted): void => {
     state.steps.move(step, "working")
     return state.act({ _tag: "Release", step, attempted: { _tag: "Parked" } })
   }
-  if (outlastsBody && (step.isInDoubt || (attempted ?? entry.attempts) !== undefined)) {
+  const mayHaveEffect = outlastsBody && (step.isInDoubt || (attempted ?? entry.attempts) !== undefined)
+  if (mayHaveEffect && abortedBy === "run" && step.request.policy!.atEnd === "pause") {
+    // The run pauses before its undoing, also in a later pass.
+    const attempts = entry.attempts ?? { count: 0, key: state.keyOf(step) }
+    state.save(step, { attempts: { ...attempts, error: attempts.error ?? "it was aborted", isRunning: undefined } })
+  } else if (mayHaveEffect) {
     const text = "was stopped without a result, so it is not undone. Check whether it has taken effect"
     state.act({ _tag: "Warn", step, text, isLoss: true })
   }

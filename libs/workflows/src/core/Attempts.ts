@@ -158,8 +158,8 @@ const isGivenUp = (state: State, step: Step): boolean => {
 }
 
 /** Whether the run has given this step up, although it may have an effect to undo. With `atEnd: "fail"`, it counts as failed. */
-export const isUnknown = ({ entry: { attempts, exit }, request, abortedBy }: Step): boolean =>
-  request.outlastsBody === true && request.policy!.atEnd === "pause" && exit === undefined && abortedBy === undefined &&
+export const isUnknown = ({ entry: { attempts, exit }, request }: Step): boolean =>
+  request.outlastsBody === true && request.policy!.atEnd === "pause" && exit === undefined &&
   attempts?.error !== undefined &&
   attempts.hasNoEffect !== true
 
@@ -204,7 +204,9 @@ const onError = (state: State, step: Step, failed: Extract<Attempted, { _tag: "E
   // A lost attempt may be noticed days later, when no other has had a chance. A fallback must not wait for a long `retryAfter`.
   const endsAt = now + (policy.atEnd === "fail" && millis > backoff ? millis : 0)
   const isTimeUp = !isLost && endsAt - series[0] >= policy.forMillis
-  const isLast = isMistake || count - series[1] >= policy.attemptsMax || isTimeUp ||
+  // A stop must not fail a run for good.
+  const isSpared = failed.isByShutdown === true && policy.atEnd === "fail"
+  const isLast = isMistake || (!isSpared && (count - series[1] >= policy.attemptsMax || isTimeUp)) ||
     (before.lost ?? 0) >= Limits.lostAttemptsMax
   // A result drops the ticket from the journal, so the step releases its place first.
   if (isLast && ticket !== undefined) {

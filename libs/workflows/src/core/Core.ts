@@ -60,6 +60,10 @@ const dispatch = (state: State, input: Input): void => {
       return StepStarts.onDrop(state, input)
     case "Stop":
       return StepStarts.onStop(state, input.key)
+    case "Lose":
+      return StepStarts.onLose(state, input)
+    case "Throw":
+      return void (turn.isThrown = true)
     case "Label":
       if (input.isInStep) return state.act({ _tag: "Note", entries: [], labels: input.edits })
       return void (turn.labels = { ...turn.labels, ...input.edits })

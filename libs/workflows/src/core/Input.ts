@@ -22,6 +22,10 @@ export type Input =
   /** It wants a step to end now, and still waits for its outcome. */
   | { readonly _tag: "Stop"; readonly key: string }
   | { readonly _tag: "Label"; readonly edits: Edits; readonly isInStep: boolean }
+  /** No code awaits this child any more, or some does again. */
+  | { readonly _tag: "Lose"; readonly key: string; readonly hasLost: boolean }
+  /** It has got the interrupt of its run as an error. */
+  | { readonly _tag: "Throw" }
   /** It has asked `since`. */
   | { readonly _tag: "Mark"; readonly marker: string }
   | { readonly _tag: "BodyEnded"; readonly end: BodyEnd }
@@ -83,6 +87,8 @@ export type Attempted =
     readonly stack?: string | undefined
     readonly retryAfter?: RetryAfter | undefined
     readonly isMistake: boolean
+    /** The signal that stops this process has ended the work too. */
+    readonly isByShutdown?: boolean
     /** The handler of a call has died, so it has committed nothing. */
     readonly hasNoEffect?: boolean
   }

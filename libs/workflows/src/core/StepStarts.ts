@@ -63,6 +63,14 @@ const setDropped = (state: State, step: Step, isDropped: true | undefined): void
   } else state.unrecorded.add(step)
 }
 
+/** The entry shows another parent of this child that it need not spare it. */
+export const onLose = (state: State, { hasLost, key }: Extract<Input, { _tag: "Lose" }>): void => {
+  const step = state.steps.open.get(key)
+  if (step === undefined || step.entry.exit !== undefined || (step.entry.hasLost === true) === hasLost) return
+  step.entry = { ...step.entry, hasLost: hasLost || undefined }
+  if (state.journal.entries.has(key)) state.unrecorded.add(step)
+}
+
 export const onDrop = (state: State, { compensation, key }: Extract<Input, { _tag: "Drop" }>): void => {
   const step = state.steps.open.get(key)
   if (step === undefined) return

@@ -28,6 +28,8 @@ export class Turn {
   end: Extract<Input, { readonly _tag: "BodyEnded" | "FinalizersEnded" }> | undefined
   /** Why the code does not fit the journal. */
   mismatch: string | undefined
+  /** The body has got the interrupt of its run as an error. */
+  isThrown = false
   isClosed = false
 
   constructor(kind: Kind, entry: Format.Entry, at: number, step?: Step) {

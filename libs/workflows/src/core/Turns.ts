@@ -185,7 +185,7 @@ const store = (state: State, next: number, { draws, seed }: Rest): void => {
     if (entries.length > 0 || labels !== undefined) state.noteAll({ _tag: "Note", entries, labels })
     return
   }
-  const entry = { ...turn.entry, next, draws: draws || undefined }
+  const entry = { ...turn.entry, next, draws: draws || undefined, ...turn.isThrown && { isThrown: true as const } }
   if (step !== undefined) step.entry = entry
   state.hasRecorded ||= kind === "new"
   state.noteAll({ _tag: "Note", entries, labels, turn: entry, ended: Results.takeUnsaved(step) })

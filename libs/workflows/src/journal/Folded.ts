@@ -37,7 +37,7 @@ export const fold = (
 /** What a finished run needs of an entry. The time of a first turn is that of the steps that it has asked for. */
 export const finished = (given: Format.Entry): Format.Entry | Array<never> => {
   const { digest, ...entry } = Format.loosened(given)
-  if (isLostTimer(entry) || (entry.kind === "marker" && given.next !== undefined && given.next > 0)) return []
+  if (isLostTimer(entry) || (entry.kind === "marker" && !entry.isThrown && (given.next ?? 0) > 0)) return []
   return entry.kind === "step" || digest === undefined ? entry : { ...entry, digest }
 }
 

@@ -59,6 +59,12 @@ export class Journal {
     return this.events.has(Format.control.interrupt)
   }
 
+  /** The one that an operator has chosen. */
+  get interruptMode(): Format.InterruptMode | undefined {
+    const { exit } = this.events.get(Format.control.interruptMode) ?? this.events.get(Format.control.interrupt) ?? {}
+    return Format.interruptModes.find((mode) => exit?._tag === "Success" && exit.value === mode)
+  }
+
   /** The places of its open steps in their limits. */
   get tickets(): Array<NonNullable<Format.Entry["ticket"]>> {
     return [...this.entries.values()].flatMap(({ exit, ticket }) => exit === undefined ? ticket ?? [] : [])
@@ -70,6 +76,9 @@ export class Journal {
 
   /** Whether steps may have been undone. A failed run of layout 1 does not show that, so it counts. */
   get hasUndone(): boolean {
+    // A `catch` may take steps in a run without compensations.
+    const isThrown = this.entries.get(Format.memoKeyOf(Format.turnMemos.undo))?.isThrown === true
+    if (isThrown && this.entries.values().some(({ isUndo, kind }) => isUndo && kind !== "marker")) return true
     return this.head?.undoing?.hasCompensations ??
       (this.isUndoing || (this.hasLayout1Steps && Format.statusOf(this.result, this.head) === "failed"))
   }

@@ -150,7 +150,8 @@ export const warnOfDropped = (entity: Entity, event: string): Effect.Effect<void
 
 /** The rank in a full store of a run that has this event. */
 export const rankOf = (event: string | undefined): number => {
-  const { interrupt, interruptNow, kill } = Format.control
+  const { interrupt, interruptMode, interruptNow, kill } = Format.control
+  if (event === interruptMode) return ranks.undo
   return event === kill ? ranks.control : event === interrupt || event === interruptNow ? ranks.undo : ranks.newWork
 }
 

@@ -38,14 +38,25 @@ export interface Parts extends RunRequests.Access {
   readonly rerun: (start: Format.Row) => Effect.Effect<void, ClusterError.PersistenceError>
 }
 
-/** Whether the code that has asked for a child has lost a race. An async function cannot drop its loser. */
-export const HasLost: Context.Reference<() => boolean> = Context.Reference("@dkv/actors/HasLost", {
-  defaultValue: (): () => boolean => () => false
-})
+/** The code that has asked for a child. An async function cannot drop its loser. Mutable. */
+export interface Awaiter {
+  /** Whether it has lost a race. */
+  readonly hasLost: () => boolean
+  /** Called when it begins to want the result, and when it has gone on without it. */
+  onChange?: (isWanted: boolean) => void
+}
+
+export const Awaiter: Context.Reference<Awaiter | undefined> = Context.Reference<Awaiter | undefined>(
+  "@dkv/actors/Awaiter",
+  { defaultValue: () => undefined }
+)
 
 /** Whether any code still wants the result of the child with this key. */
-export const isWanted = ({ waiters }: Body, key: string): boolean =>
-  waiters.get(key)?.values().some(({ fiber }) => fiber?.self.getRef(HasLost)() !== true) === true
+export const isWanted = ({ waiters }: Body, key: string, except?: Awaiter): boolean =>
+  waiters.get(key)?.values().some(({ fiber }) => {
+    const awaiter = fiber?.self.getRef(Awaiter)
+    return awaiter === undefined || (awaiter !== except && !awaiter.hasLost())
+  }) === true
 
 /** What a body has asked of its children, by the keys of their steps. */
 const asked = new WeakMap<Body, Map<string, { readonly digest: string | undefined; hasResult: boolean }>>()
@@ -60,15 +71,14 @@ const noteAsk = (body: Body, name: string, { mayDiffer, start }: Child): { hasRe
   const first = own.get(name) ?? own.set(name, { digest: start.digest, hasResult: false }).get(name)!
   const isOther = first.digest !== start.digest
   if ((isOther || first.hasResult) && !mayDiffer && body.style !== "plain") {
-    body.pauseAtDoubt(
-      `asks again for ${Format.titleOf(start)}, ${
-        isOther ? "with another payload" : "whose result it has"
-      }. A key has one run: ` +
-        `give each child its own key. To use that run again, pass { ifExists: "keep" }`
-    )
+    body.pauseAtDoubt(askedAgain(start, isOther ? "with another payload" : "whose result it has"))
   }
   return first
 }
+
+const askedAgain = (child: Format.Row, which: string): string =>
+  `asks again for ${Format.titleOf(child)}, ${which}. A key has one run: give each child its own key. ` +
+  `To use that run again, pass { ifExists: "keep" }`
 
 export const perform = (access: Parts, body: Body, child: Child): Effect.Effect<unknown, unknown> => {
   const reference = Format.referenceOf(child.start.envelope.address)
@@ -91,10 +101,16 @@ export const perform = (access: Parts, body: Body, child: Child): Effect.Effect<
       )
     )
   })
-  const noted = Effect.tap(
-    result,
-    () => HasLost.useSync((hasLost) => first.hasResult ||= child.isAwaited && !hasLost())
-  )
+  const key = Format.keyOf({ kind: "child", name })
+  const noted = Awaiter.use((awaiter) => {
+    if (awaiter !== undefined) {
+      awaiter.onChange = (wants) => {
+        if (!body.surroundings.isOpen) return
+        body.host.input({ _tag: "Lose", key, hasLost: !wants && !isWanted(body, key, awaiter) })
+      }
+    }
+    return Effect.tap(result, () => Effect.sync(() => first.hasResult ||= child.isAwaited && !awaiter?.hasLost()))
+  })
   return Effect.flatMap(noted, (exit) => {
     if (Exit.isSuccess(exit) || !Cause.hasInterruptsOnly(exit.cause)) return exit
     const cause = Cause.die(
@@ -147,7 +163,9 @@ const isShared = Effect.fnUntraced(
         store.layout.keyed(entity, "deferred", Format.control.kill)
       ])).kvs.map(Option.getOrUndefined)
       const entry = row && Records.decode<Format.Row>(row).entry
-      if (entry !== undefined && (entry.exit ?? entry.child?.isLeft ?? interrupt ?? kill) === undefined) return true
+      if (
+        entry !== undefined && (entry.exit ?? entry.hasLost ?? entry.child?.isLeft ?? interrupt ?? kill) === undefined
+      ) return true
     }
     return false
   }
@@ -198,6 +216,15 @@ const work = Effect.fnUntraced(
         // That run is not its child, so an interrupt must not reach it.
         yield* job.save({ child: { ...Format.referenceOf(address), isLinked: false } })
         return { _tag: "Parked", pause: { status: "paused", error: new Error(otherPayload(child.start)) } }
+      }
+      if (isForeign && !isOutdated && isOfEarlierRound(access, body, child, found) && !state.stops(step)) {
+        return {
+          _tag: "Parked",
+          pause: {
+            status: "paused",
+            error: new Error(`its body ${askedAgain(child.start, "which an earlier round has executed")}`)
+          }
+        }
       }
       if (step.entry.child?.isLinked !== child.isLinked || (step.entry.child.isLeft === true && !state.stops(step))) {
         yield* job.save({ child: { ...Format.referenceOf(address), isLinked: child.isLinked } })
@@ -264,6 +291,20 @@ const isOfEarlierRun = (
       (found) => begunAt(child) < (found ? begunAt(found) : 0)
     )
     : Effect.succeed(false)
+
+/** The same mistake as in a loop. `continueWith` writes the start of the parent again, and a child that has lost a race ends after that. */
+const isOfEarlierRound = (
+  { store }: RunRequests.Access,
+  { state: { journal: { head, revisions, start } }, style }: Body,
+  { isAwaited, mayDiffer }: Child,
+  found: RunRequests.Found
+): boolean => {
+  const { address } = start!.envelope
+  const hasContinued = head?.generation !== undefined && head.isRestarted !== true
+  return hasContinued && isAwaited && !mayDiffer && style !== "plain" && found.result?._tag === "Complete" &&
+    hasStarted(Format.referenceOf(address), found) && Format.firstParentOf(found.start)!.detached !== true &&
+    found.replied < (revisions.get(store.layout.keyed(address, "run", "")) ?? 0)
+}
 
 const begunAt = ({ created, start }: RunRequests.Found): number => start.replacedAt ?? created
 

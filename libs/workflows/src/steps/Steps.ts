@@ -84,7 +84,7 @@ export const plan = (body: Body, name: string, options: Options, code: Code): Ta
     work
   }
   if (task.policy!.limit !== undefined) checkNotHeld(body, task, task.policy!.limit)
-  if (undo !== undefined && !body.state.isUndoing) addUndo(body, task, undo, code.hasReturned)
+  if (undo !== undefined && (!body.state.isUndoing || body.isCatching)) addUndo(body, task, undo, code.hasReturned)
   return task
 }
 

@@ -23,7 +23,9 @@ import { ranks } from "@dkv/shards/storage/space/Thresholds"
 import * as KeptSteps from "@dkv/workflows/owner/KeptSteps"
 
 export type Action =
-  | { readonly action: "resume" | "interrupt" | "kill" | "purge" }
+  | { readonly action: "resume" | "kill" | "purge" }
+  /** `mode` takes the place of the option `onInterrupt` of the workflow. */
+  | { readonly action: "interrupt"; readonly mode?: "throw" | "undo" | undefined }
   /** Without `from`, all steps run again. */
   | { readonly action: "restart"; readonly from?: string | undefined }
   | { readonly action: "skip"; readonly step: string }
@@ -161,9 +163,22 @@ const apply = Effect.fnUntraced(
     }
     if (result?._tag === "Complete" && action.action !== "restart") return yield* refused(which, "has finished already")
     switch (action.action) {
-      case "interrupt":
+      case "interrupt": {
+        const { mode } = action
+        if (mode !== undefined && !Format.interruptModes.includes(mode)) {
+          return yield* AdminError.of(
+            "Invalid",
+            `the mode of an interrupt is ${JSON.stringify(mode)}: give "throw" or "undo"`
+          )
+        }
+        if ((yield* send(Format.control.interrupt, mode)) || mode === undefined) return
+        if ((yield* send(Format.control.interruptMode, mode)) || (yield* load(store, which)).interruptMode === mode) {
+          return
+        }
+        return yield* refused(which, "is interrupted with the other mode already: resume it, or kill it")
+      }
       case "kill":
-        return void (yield* send(Format.control[action.action]))
+        return void (yield* send(Format.control.kill))
       case "resume":
         if (status === "running") {
           return yield* refused(which, "is running: only a suspended, paused or blocked one can be resumed")

@@ -21,7 +21,7 @@ export class ConsumerCount {
   private own: Origin | undefined
   /** The promises that this one gets its result from. They are wanted while it is. */
   private sources: ReadonlyArray<ConsumerCount>
-  private readonly onChange: ((isWanted: boolean) => void) | undefined
+  onChange: ((isWanted: boolean) => void) | undefined
   private users = 0
   private hasHadUser = false
   /** The code that has made it counts as a user, until the first real one takes that place. */

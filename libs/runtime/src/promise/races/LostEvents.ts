@@ -10,6 +10,7 @@ import type { Body } from "@dkv/workflows/body/Body"
 import * as Format from "@dkv/workflows/journal/Format"
 import { textOf } from "@dkv/workflows/turns/Surroundings"
 import type { ConsumerCount } from "./ConsumerCount.ts"
+import { Losers } from "./Losers.ts"
 
 /** The promise of a wait. */
 interface Wait {
@@ -29,8 +30,8 @@ interface Member {
 
 /** Those of one execution of a body. Mutable. */
 export class LostEvents {
+  readonly losers: Losers = new Losers()
   private readonly body: Body
-  private readonly losers = new Set<Member>()
   /** The loser that has got a value in this turn. */
   private spilled: Member | undefined
   private readonly spills: Array<{ readonly member: Member; readonly event: string; readonly repeats: boolean }> = []
@@ -42,11 +43,6 @@ export class LostEvents {
     this.body = body
   }
 
-  /** Whether an async function that has lost may still await a step. */
-  get hasPendingLoser(): boolean {
-    return this.losers.values().some(({ isSettled }) => !isSettled)
-  }
-
   /** Watches the plain promises of a race. A `Promise.all` lets them go only if it fails. */
   onRace(given: ReadonlyArray<unknown>, result: Promise<unknown>, hasWinner: boolean, place: CallSites.Place): void {
     const plain = given.filter(isPlain)
@@ -55,10 +51,8 @@ export class LostEvents {
     const watched = hasWinner ? watch() : undefined
     for (const member of watched ?? []) member.users++
     const leave = (): void => {
-      for (const member of watched ?? watch()) {
-        if (hasWinner) member.users--
-        if (!member.isSettled) this.losers.add(member)
-      }
+      for (const member of watched ?? []) member.users--
+      this.losers.add((watched ?? watch()).filter(({ isSettled }) => !isSettled))
     }
     quietly(() => void then.call(result, hasWinner ? leave : undefined, leave))
   }
@@ -130,7 +124,7 @@ export class LostEvents {
     const member: Member = { place, users: 0, isSettled: false }
     const settle = (value: unknown): void => {
       member.isSettled = true
-      if (this.losers.delete(member) && member.users === 0 && value !== undefined) this.spilled = member
+      if (this.losers.onEnd(member) && member.users === 0 && value !== undefined) this.spilled = member
     }
     void then.call(promise, settle, () => settle(undefined))
     members.set(Object.setPrototypeOf(promise, watched), member)
