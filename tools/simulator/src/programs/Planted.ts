@@ -104,6 +104,13 @@ export const planted: ReadonlyArray<Bug> = [
     replace: "\"fail\""
   },
   {
+    name: "skip a catch at an interrupt",
+    breaks: "cleanup",
+    file: `${workflows}/body/Body.ts`,
+    find: "journal.interruptMode ?? driver?.onInterrupt",
+    replace: `journal.interruptMode ?? "undo"`
+  },
+  {
     name: "let the loser of a race pause its run",
     breaks: "pause",
     file: "libs/runtime/src/promise/Step.ts",

@@ -29,10 +29,24 @@ interface Body {
 export const workflows = (host: Host, Tally: Definitions.Tally): Definitions.AsyncFlows => {
   const flows = Definitions.asyncFlows(host.recorder, async (run, payload): Promise<Values> => {
     const probe = new Probe(host, payload)
-    const values = await noted(probe, undefined, block({ run, probe, Tally, flows }, probe.body, top))
-    return probe.next === undefined ? values : await run.continueWith(probe.next)
+    try {
+      const values = await noted(probe, undefined, block({ run, probe, Tally, flows }, probe.body, top))
+      return probe.next === undefined ? values : await run.continueWith(probe.next)
+    } catch (error) {
+      if (isInterrupt(error) && probe.cleansUp) await run.step("cleanup", () => probe.onCleanup())
+      throw error
+    }
   })
   return flows
+}
+
+const isInterrupt = (error: unknown): boolean =>
+  error instanceof AggregateError ? error.errors.some(isInterrupt) : (error as Error).name === "AbortError"
+
+/** A script catches each error but an interrupt. */
+const unlessInterrupt = <A>(handle: () => A) => (error: unknown): A => {
+  if (isInterrupt(error)) throw error
+  return handle()
 }
 
 const noted = async (probe: Probe, visit: Visit | undefined, result: Promise<Values>): Promise<Values> => {
@@ -41,6 +55,7 @@ const noted = async (probe: Probe, visit: Visit | undefined, result: Promise<Val
     probe.end(visit, true, values.join(" "))
     return values
   } catch (error) {
+    if (isInterrupt(error)) throw error
     const text = error instanceof Failure ? error.message : `unexpected: ${String(error)}`
     probe.end(visit, false, text)
     throw visit !== undefined && isLeaf(visit.op) ? new Failure(text) : error
@@ -90,9 +105,17 @@ const control = async (body: Body, op: Exclude<Op, Leaf>, place: Place & { paren
       if (op.isUntil) return block({ ...body, until: rival(body, op.lanes[1]!, place) }, op.lanes[0]!, place)
       return Promise.race(op.lanes.map((lane) => rival(body, lane, place)))
     case "any":
-      return Promise.any(op.lanes.map((lane) => rival(body, lane, place))).catch(() => Promise.reject(failure()))
-    case "try":
-      return inner(op.body)[op.isFinally ? "finally" : "catch"](() => inner(op.otherwise))
+      return Promise.any(op.lanes.map((lane) => rival(body, lane, place))).catch(
+        unlessInterrupt(() => Promise.reject(failure()))
+      )
+    case "try": {
+      const tried = inner(op.body)
+      const otherwise = () => inner(op.otherwise)
+      if (!op.isFinally) return tried.catch(unlessInterrupt(otherwise))
+      let isInterrupted = false
+      tried.catch((error) => isInterrupted = isInterrupt(error))
+      return tried.finally(() => isInterrupted ? undefined : otherwise())
+    }
     case "branch": {
       const test = await inner([op.test])
       return [...test, ...await inner(test[0]!.endsWith("true") ? op.body : op.otherwise)]

@@ -120,6 +120,8 @@ export interface History {
   readonly deliveries: Map<string, Moment>
   /** The operations whose `fetch` has got through. */
   readonly fetched: Array<Visit>
+  /** The attempts of the step that follows the interrupt of its first run. */
+  readonly cleanups: Array<Moment>
   /** What `show` has returned for paused runs. */
   readonly pauses: Array<{ readonly run: number; readonly at: Moment; readonly details: Workflows.Details }>
   readonly inspections: Partial<Record<Stage, Inspection>>
@@ -198,6 +200,7 @@ export const of = (scenario: Scenario, epochMillis: number): Chronicle => ({
     requests: [],
     deliveries: new Map(),
     fetched: [],
+    cleanups: [],
     pauses: [],
     inspections: {},
     readings: new Map(),
@@ -207,3 +210,6 @@ export const of = (scenario: Scenario, epochMillis: number): Chronicle => ({
 
 export const isFinished = (run: Workflows.Details | undefined): boolean =>
   run?.status === "completed" || run?.status === "failed"
+
+export const asksForMode = (run: Workflows.Details | undefined): boolean =>
+  run?.status === "paused" && String(run.error).includes("onInterrupt")

@@ -5,7 +5,7 @@ import { Predicate } from "effect"
 import * as Names from "../language/Names.ts"
 import { type Action, allOps } from "../language/Program.ts"
 import * as Definitions from "./Definitions.ts"
-import type { History, Request } from "./History.ts"
+import { asksForMode, type History, type Request } from "./History.ts"
 import type { Recorder } from "./Recorder.ts"
 
 export class Operator {
@@ -100,6 +100,18 @@ export class Operator {
       }
       case "restart":
         return await app.workflows.repair(flow, key, { action: "restart", ...name !== undefined && { from: name } })
+      case "interrupt": {
+        const mode = action.run === 0 && program.cleanup !== "late" ? program.cleanup : undefined
+        return await app.workflows.repair(flow, key, { action: "interrupt", mode })
+      }
+      case "resume":
+        return await app.workflows.repair(
+          flow,
+          key,
+          program.cleanup === "late" && asksForMode(await this.show(history, action.run))
+            ? { action: "interrupt", mode: "throw" }
+            : { action: "resume" }
+        )
       case "skip":
         return await app.workflows.repair(flow, key, { action: "skip", step: name! })
       default:

@@ -119,6 +119,15 @@ export class Probe {
     return this.host.recorder.delay(millis)
   }
 
+  get cleansUp(): boolean {
+    return this.pass.run === 0 && this.history.program.cleanup !== undefined
+  }
+
+  onCleanup(): void {
+    if (this.host.isAlive()) this.history.cleanups.push(this.host.recorder.now())
+    this.say("cleans up")
+  }
+
   /** A date counts from the first visit, so it is the same in each pass. */
   timeOf({ isDate, millis }: Sleep, visit: Visit): number | Date {
     if (!isDate) return millis

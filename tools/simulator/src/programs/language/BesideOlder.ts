@@ -33,7 +33,7 @@ const start = map(all([pick(...moments), below(100)]), ([moment, share]) => mome
 /** The older release lets them do harm, and gives a replay other draws. */
 const withoutMistakes = (program: Program): Program =>
   Valid.program(JSON.parse(JSON.stringify(program), (field, value) =>
-    field === "draws" || field === "hasGap"
+    ["draws", "hasGap", "cleanup"].includes(field)
       ? undefined
       : Array.isArray(value)
       ? value.filter((op) => !["busy", "fetch", "bytes"].includes(op.kind))

@@ -212,6 +212,7 @@ const program = (number: number, { faults, hasDeadlyStep, hasLongSteps }: Cluste
       style: Constant(palette.style),
       hasDefault: flag(4),
       pausesAtBug: flag(25),
+      cleanup: Constant((["throw", "undo", "late"] as const)[number % 5]),
       isAwaited: flag(50),
       limit: Constant(palette.limit),
       atMillis: near(0, 0, 0, 0, 2000, 4000),

@@ -45,6 +45,11 @@ export interface Program {
   readonly hasDefault?: boolean | undefined
   /** Its first run has the default of `onError`, and the others have "fail". Only in the async style. */
   readonly pausesAtBug?: boolean | undefined
+  /**
+   * Its first run catches an interrupt, and takes a step. The operator interrupts it with this mode. With `late`, it first gives none,
+   * and chooses `throw` for the paused run. Only in the async style.
+   */
+  readonly cleanup?: "throw" | "undo" | "late" | undefined
   /** Its first run is started by an `execute`, which waits for the result. */
   readonly isAwaited?: boolean | undefined
   /** Its runs take turns. A list has a wider limit with priorities before that. */

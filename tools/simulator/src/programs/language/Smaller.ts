@@ -97,6 +97,7 @@ const program = (given: Program): Changes<Program> => {
     ]),
     ...without(actions, "action").map(within((actions) => ({ ...given, actions }))),
     ...scripts.flatMap(({ body }, at) => block(body).map(within((body) => withScript(at, { body })))),
+    ["no cleanup", { ...given, cleanup: undefined }],
     ["no pause at a bug", { ...given, pausesAtBug: undefined }],
     ["no default", { ...given, hasDefault: undefined }],
     ["not awaited", { ...given, isAwaited: undefined }],

@@ -84,7 +84,7 @@ const schedule = ({ cacheBytes, faults, hasTwoRunners, programs }: Scenario, pro
 }
 
 const script = (
-  { hasDefault, pausesAtBug, scripts, style }: Program,
+  { cleanup, hasDefault, pausesAtBug, scripts, style }: Program,
   run: number,
   release: Releases.Release
 ): Lines => {
@@ -94,6 +94,9 @@ const script = (
   const payload = `{ round${hasDefault && run === 0 ? ", token = randomUUID()" : ""} }`
   const next = isAsync ? "await run.continueWith(" : `yield* Workflows.continueWith(${name}, `
   const lines = [
+    ...cleanup !== undefined && run === 0
+      ? [`// An interrupt leads to a step "cleanup". The operator's mode: ${cleanup}`]
+      : [],
     ...block(Releases.of(body, release), isAsync),
     ...continues > 0 ? [`if (round < ${continues}) ${next}{ round: round + 1 })`] : []
   ]

@@ -23,7 +23,8 @@ export const program = (given: Program): Program => {
   const actions = given.actions.flatMap((each) => action(each, ops, scripts.length))
   const hasDefault = only(given.style === "async", given.hasDefault)
   const pausesAtBug = only(given.style === "async" && !hasDefault, given.pausesAtBug)
-  return { ...given, hasDefault, pausesAtBug, scripts, actions }
+  const cleanup = given.style === "async" ? given.cleanup : undefined
+  return { ...given, cleanup, hasDefault, pausesAtBug, scripts, actions }
 }
 
 const only = <A>(isAllowed: boolean, value: A): A | undefined => isAllowed ? value : undefined

@@ -121,7 +121,8 @@ export class Facts {
 
   /** The reasons for which a mistake in its code may pause it. */
   get mistakes(): Array<RegExp> {
-    return this.ops.flatMap((op) => Mistakes.reasonsOf(op, this.isAsync))
+    const needsMode = this.index === 0 && this.history.program.cleanup === "late"
+    return [...this.ops.flatMap((op) => Mistakes.reasonsOf(op, this.isAsync)), ...needsMode ? [/onInterrupt/] : []]
   }
 
   /** Whether a mistake has paused it. That has dropped a turn. */
@@ -141,7 +142,10 @@ export class Facts {
 
   get mayPause(): boolean {
     return this.pausesAtBug || this.mistakes.length > 0 || this.hasFailedUndo ||
-      this.works.some(({ step }) => step.trouble === "breaks and pauses" || step.trouble === "ends its process")
+      this.works.some(({ step }) =>
+        step.trouble === "breaks and pauses" || step.trouble === "ends its process" ||
+        (step.isInterruptible === true && step.undo !== undefined)
+      )
   }
 
   /** From this time on, an operator or a parent may have stopped the run. */

@@ -16,6 +16,7 @@ import * as Steps from "./Steps.ts"
 import * as Stops from "./Stops.ts"
 import * as Streams from "./Streams.ts"
 import * as Undos from "./Undos.ts"
+import * as Cleanups from "./Cleanups.ts"
 
 export interface Finding extends Breach {
   /** The number of the program or the series. Undefined if the whole scenario has broken down. */
@@ -34,6 +35,7 @@ const parts = [
   Deploys,
   Endings,
   Undos,
+  Cleanups,
   Exact,
 
   Contract

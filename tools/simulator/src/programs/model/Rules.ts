@@ -39,6 +39,7 @@ export const rules = {
   answer: "an execute gets the result of its run",
 
   interrupt: "an interrupt ends a run in bounded time",
+  cleanup: "a catch takes its step after an interrupt only if that is chosen, and before any undo",
   reach: "an interrupt reaches the children of a run",
   foreign: "an interrupt reaches no other run",
   spared: "a run that stops spares a child that another run awaits",

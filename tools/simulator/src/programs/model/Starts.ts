@@ -173,7 +173,7 @@ function* carriedEvents(key: Key): Breaches {
     }
     if (isRestarted || notes.length === 0) continue
     if (new Set(notes.map(({ key }) => key)).size > 1) yield breach("carried", `${title} was taken twice`)
-    if (start.ifExists !== "replace" && runs.has(start.id) && notes[0]!.run !== start.id) {
+    if (!key.mayBeReplaced(start) && start.ifExists !== "replace" && runs.has(start.id) && notes[0]!.run !== start.id) {
       yield breach("carried", `${title} was taken by the run ${notes[0]!.run}, but that start has begun its own`)
     }
     const later = carrying.find((other) =>

@@ -14,6 +14,7 @@ import {
   titleOf
 } from "./Facts.ts"
 import { breach, type Breaches } from "./Rules.ts"
+import type { Visit } from "../execution/History.ts"
 
 /** A stop waits 15 s for a step. */
 const stopMillis = 14_000
@@ -121,11 +122,9 @@ function* begun(run: Facts): Breaches {
       // The loser of a race need not begin.
       if (ancestorsOf(visit).some(({ op }) => op.kind === "race" || op.kind === "any")) continue
 
-      // Beside an async function that has lost, a forgotten branch looks like a part of that (`undetected.md`).
-      const hasLoser = pass.visits.some((other) =>
-        other.ended === undefined && ancestorsOf(other).some(({ op }) => op.kind === "race" || op.kind === "any")
-      )
-      if (hasLoser && ancestorsOf(visit).some(({ op }) => op.kind === "detach")) continue
+      // A forgotten branch that has begun before the end of a race looks like a part of its loser (`undetected.md`).
+      const branch = ancestorsOf(visit).findLast(({ op }) => op.kind === "detach")
+      if (branch !== undefined && pass.visits.some((other) => mayHide(other, branch))) continue
       const isMissing = op.kind === "step"
         ? !op.isLimited &&
           !run.works.some((work) => work.visit.address === address)
@@ -138,4 +137,12 @@ function* begun(run: Facts): Breaches {
       }
     }
   }
+}
+
+/** Whether this is an open part of a race that was not over, in the code before this branch, when that began. */
+const mayHide = (loser: Visit, branch: Visit): boolean => {
+  const races = ancestorsOf(loser).filter(({ op }) => ["race", "any", "all"].includes(op.kind))
+  if (loser.ended !== undefined || races.length === 0) return false
+  const isBefore = races.length === 1 && (races[0]!.ended?.order ?? Infinity) < branch.begun.order
+  return !isBefore || isInParallel(races[0]!) || isInParallel(branch) || loser.op.kind === "never"
 }
