@@ -136,8 +136,7 @@ const begin = Effect.fnUntraced(function*(
 ) {
   const { commits, store: { layout } } = access
   const address: Address = (found ?? next).start.envelope.address
-  const isCutShort = replacementRevision > 0 && replacementRevision < (found?.replied ?? 0)
-  const remove = found && (yield* PreviousRun.clear(access, found, next.revision, isCutShort))
+  const remove = found && (yield* PreviousRun.clear(access, found, next.revision, replacementRevision > 0))
   if (found !== undefined && remove === undefined) return
   // The event of a replacement may be behind others, and the run may end before it. With another id, the run leaves that request.
   const { requestId } = next.start.envelope

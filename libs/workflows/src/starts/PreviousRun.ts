@@ -23,10 +23,10 @@ export interface Access extends RunRequests.Access {
  * The result is undefined if the run has changed meanwhile.
  *
  * @param since the revision from which on events are for the next run
- * @param isCutShort a replacement has ended the run, so that gets the event with which it had begun
+ * @param isReplaced the next run is a replacement, so it gets the unread event with which this one has begun
  */
 export const clear = Effect.fnUntraced(
-  function*(access: Access, found: RunRequests.Found, since: number, isCutShort: boolean) {
+  function*(access: Access, found: RunRequests.Found, since: number, isReplaced: boolean) {
     const { addressOf, commits, nextId, store, store: { client, layout } } = access
     const { head, replied, replyId, start, start: { envelope: { address, requestId } } } = found
     const replyKey = layout.replies(requestId)
@@ -53,8 +53,8 @@ export const clear = Effect.fnUntraced(
         return (queued !== undefined || (tag === "deferred" && !Format.isControl(key))) && stored.modRevision >= since
       }
       if (StartRequests.isPending(queued, start)) return true
-      if (isCutShort) inherited.push(queued.start)
-      return isCutShort
+      if (isReplaced) inherited.push(queued.start)
+      return isReplaced
     }
     const rest: Array<Client.KeyValue> = []
     const last = [layout.keyed(address, "run", ""), layout.keyed(address, "head", ""), indexKey, restartKey]
