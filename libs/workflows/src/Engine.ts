@@ -151,11 +151,14 @@ export const make = (given: Parts): Engine => {
     if (discard) {
       const plain: Effect.Effect<unknown, unknown> = transaction === undefined
         ? Effect.flatMap(begin(parts, start), (found) => refuseOther(found, start, differs))
-        : RunRequests.start(parts, start)
+        : RunRequests.start(parts, start, given?.mayDiffer === true ? undefined : FirstPayload.shapeOf(own, written))
       const key = given?.idempotencyKey
       const repeat = Effect.flatMap(
         orPersistenceError(RunRequests.find(store, envelope.address)),
-        (found) => refuseOther(found, start, differs)
+        (found) =>
+          transaction !== undefined && found !== undefined && differs(found)
+            ? Effect.asVoid(plain)
+            : refuseOther(found, start, differs)
       )
       yield* Effect.orDie(key === undefined ? plain : StartWithOptions.unlessRepeated(parts, start, key, plain, repeat))
       return executionId

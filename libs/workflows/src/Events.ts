@@ -47,7 +47,8 @@ export interface EmitOptions {
 /**
  * Sends an event to the run with this key. In a handler or a body, it is part of the commit.
  *
- * It fails with an `ActorError` that has a `reason` if no run can take it. One that repeats also fails if the cluster does not answer.
+ * If no run can take it, it fails with an `ActorError` that has a `reason`. From a handler, a step or a body, it is listed as a failed
+ * message instead. One that repeats also fails if the cluster does not answer.
  * A single one waits for the cluster. Both may be interrupted when the layer of `Actors` or its client closes. The event may still have
  * been stored then.
  */
@@ -70,7 +71,7 @@ export const emit = <Success extends Schema.Top, Error extends Schema.Top>(
   }
   // The id of a run depends only on the name of its workflow and on its key.
   const workflow = Workflow.make(_tag, { payload: {}, idempotencyKey: () => key })
-  const keyed = { ...event, idempotencyKey }
+  const keyed = { ...event, idempotencyKey, runKey: String(key) }
   const token = DurableDeferred.tokenFromPayload(event, { workflow, payload: {} })
   // The events of one handler keep the order of their calls, even if it awaits none of them.
   return (repeats(event) ? Effect.updateContext(token, RunIds.inOrder) : token).pipe(

@@ -47,7 +47,7 @@ it("an event that the body reads after a lost race is taken", async () => {
   expect(await app.execute(Other, { id: "a", round: 1 })).toBe("taken")
 })
 
-it("each emit of a run is an event of its own, and one that is dropped is logged", async () => {
+it("each emit of a run is an event of its own, and one that no run takes is set aside", async () => {
   const logged = logOf()
   const Other = otherOf(async (
     run,
@@ -60,11 +60,11 @@ it("each emit of a run is an event of its own, and one that is dropped is logged
   await app.start(Other, { id: "a", round: 1 })
   await app.execute(Flow, { id: "a" })
   expect(await app.execute(Other, { id: "a", round: 1 })).toBe("both")
-  expect(logged()).toContain("is dropped")
+  expect(logged()).toContain("is set aside")
 })
 
 it.for([["one run", [["a", "b"]]], ["two runs", [["a"], ["b"]]]] as const)(
-  "an event that is dropped is logged, if two come at once from %s (programs, seed 40520)",
+  "an event is set aside, if two come at once from %s (programs, seed 40520)",
   async ([, senders]) => {
     const logged = logOf()
     const Named = event<string>("Named")
@@ -77,7 +77,7 @@ it.for([["one run", [["a", "b"]]], ["two runs", [["a"], ["b"]]]] as const)(
     for (const at of senders.keys()) await app.start(Flow, { id: String(at) })
     await app.skip("2 hours")
     expect(await app.execute(Other, { id: "a", round: 1 })).toMatch(/^[ab]$/)
-    expect(logged()).toContain("is dropped")
+    expect(logged()).toContain("is set aside")
   }
 )
 

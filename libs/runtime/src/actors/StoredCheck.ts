@@ -18,6 +18,7 @@ import * as Format from "@dkv/workflows/journal/Format"
 import * as Loading from "@dkv/workflows/journal/Loading"
 import * as RunIndex from "@dkv/workflows/journal/RunIndex"
 import * as SharedJournal from "@dkv/workflows/journal/SharedJournal"
+import * as Undelivered from "@dkv/workflows/journal/Undelivered"
 import * as RunIds from "@dkv/workflows/body/RunIds"
 import type { Definition } from "@dkv/workflows/body/Body"
 import type { Journal } from "@dkv/workflows/journal/Journal"
@@ -46,7 +47,7 @@ export const checkStored = <A, E, R>(
   Effect.scopedWith(Effect.fnUntraced(function*(scope) {
     const actors = yield* Actors
     const { client, layout } = actors.store
-    const [behaviours, others] = [new Map<string, Behaviour>(), new Set<string>()]
+    const [behaviours, others] = [new Map<string, Behaviour>(), new Set([Undelivered.type])]
     const definitions = new Map<string, Definition>()
     const note = (type: string): Effect.Effect<void> => Effect.sync(() => void others.add(type))
     const listening = Context.make(Actors, {

@@ -22,6 +22,8 @@ import * as Router from "../actors/calls/Router.ts"
 import * as CallServer from "../actors/calls/CallServer.ts"
 import * as DeadRunners from "@dkv/shards/placement/failover/DeadRunners"
 import * as Singletons from "../entities/Singletons.ts"
+import * as Redelivery from "../actors/host/Redelivery.ts"
+import * as Undelivered from "@dkv/workflows/journal/Undelivered"
 import * as Host from "../actors/host/Host.ts"
 import * as Inbox from "@dkv/shards/delivery/inbox/Inbox"
 import * as UrgentRemoval from "@dkv/shards/storage/space/UrgentRemoval"
@@ -201,6 +203,9 @@ export const make = Effect.fnUntraced(function*(
       Context.add(Entity.CurrentRunnerAddress, Option.getOrThrow(options.sharding.runnerAddress)),
       Context.add(References.CurrentLogAnnotations, {})
     )
+  if (options.runner !== undefined) {
+    host.replace(Undelivered.type, Redelivery.behaviour(access, contextFor(Context.empty())))
+  }
   /** `Sharding` begins to hand its shards over when the scope of an entity closes. That comes first, so the shards of a type move in order. */
   const handOverAtClose = (type: string) => own.registerEntity(Entity.make(`dkv/${type}`, []), Effect.succeed({}))
   const register: Parts["register"] = Effect.fnUntraced(function*(behaviour) {

@@ -7,7 +7,7 @@ import { atOnce, type Body, ends, event, go, ok, program, send, test } from "./F
 
 for (const count of [1, 2]) {
   test(
-    `of ${count} at once, ${count - 1} is logged as dropped, although the replies to the commits are lost`,
+    `of ${count} at once, ${count - 1} is set aside, although the replies to the commits are lost`,
     function*(flows) {
       let isLossy = false
       const lost = Effect.fail(new ClientError({ reason: "Unknown", message: "no answer" }))
@@ -27,7 +27,7 @@ for (const count of [1, 2]) {
       )
       yield* ends(flows, "ok; ")
       assert.strictEqual(yield* flows.outcome("other"), "go")
-      assert.lengthOf(flows.logged("is dropped"), count - 1)
+      assert.lengthOf(flows.logged("is set aside"), count - 1)
       yield* flows.drained
     }
   )

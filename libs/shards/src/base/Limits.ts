@@ -7,9 +7,6 @@ export const recordBytesMax: number = 1024 * 1024
 export const commitWritesMax = 1000
 export const commitBytesMax: number = 3.5 * 1024 * 1024
 
-/** The notice of a dropped event has so much of its name. */
-export const droppedNameLengthMax = 100
-
 /** A longer type, id, tag or primary key is replaced by its hash in keys. */
 export const namePartLengthMax = 512
 

@@ -13,10 +13,8 @@ export interface Keyed {
   readonly requestId: string
   readonly keys: ReadonlyArray<string>
   readonly value: Uint8Array
-  /** Is written in its place if the key exists. It must be small, because it does not count for the limit of a commit. */
+  /** Is written in its place if the key exists. */
   readonly notice?: Notice | undefined
-  /** A later request of this commit has the same key, so the notice is written in any case. */
-  readonly isRepeated?: boolean
 }
 
 export interface Notice {
@@ -43,6 +41,8 @@ export interface Handler {
   readonly caller?: string | undefined
   /** A call without a key has none. */
   readonly source?: (() => Source) | undefined
+  /** An operator has retried its failed message. */
+  readonly isRetried?: boolean | undefined
   /** Waits until the earlier handlers of the actor have committed. */
   readonly settled: Effect.Effect<void>
   /** It has read or written a key that other actors may use too. */
@@ -131,8 +131,9 @@ export class Changes {
     for (const key of this.removals) bytes += key.length
     for (const [key, value] of this.writes) bytes += Buffer.byteLength(key) + (value?.length ?? 0)
     for (const key of this.expected.keys()) bytes += Buffer.byteLength(key)
-    for (const { keys, value } of this.keyed.values()) {
+    for (const { keys, notice, value } of this.keyed.values()) {
       writes += keys.length
+      bytes += (notice?.key.length ?? 0) + (notice?.value.length ?? 0)
       for (const key of keys) bytes += Buffer.byteLength(key) + value.length
     }
     return { parts: Math.max(writes, this.expected.size + this.keyed.size), bytes }
@@ -178,9 +179,8 @@ export class Changes {
 
   /** The first request with a key counts. */
   addKeyed(key: string, request: Keyed): void {
-    const first = this.findKeyed(key)
-    if (first === undefined) this.keyed.set(key, request)
-    else if (request.notice !== undefined) this.keyed.set(key, { ...first, notice: request.notice, isRepeated: true })
+    if (this.findKeyed(key) === undefined) this.keyed.set(key, request)
+    else if (request.notice !== undefined) this.writes.set(request.notice.key, request.notice.value)
   }
 
   /** No later write of the commit may lie in this range. */
@@ -202,13 +202,10 @@ export class Changes {
     }
     for (const key of this.removals) steps.push(Transaction.remove(key))
     for (const { from, to } of this.ranges ?? []) steps.push(Transaction.removeRange({ from, to }))
-    for (const [missing, { isRepeated, keys, notice, value }] of this.keyed) {
+    for (const [missing, { keys, notice, value }] of this.keyed) {
       const dropped = notice === undefined ? [] : [Transaction.put(notice.key, notice.value)]
       const then = stepsOf(keys.map((key) => Transaction.put(key, value)))
-      steps.push(
-        Transaction.nested({ if: [Transaction.isMissing(missing)], then, else: stepsOf(isRepeated ? [] : dropped) })
-      )
-      if (isRepeated) steps.push(...dropped)
+      steps.push(Transaction.nested({ if: [Transaction.isMissing(missing)], then, else: stepsOf(dropped) }))
     }
     return { if: [...fence, ...this.conditions], then: stepsOf(steps) }
   }

@@ -8,6 +8,7 @@
 import { ActorError } from "@dkv/shards/base/errors/ActorError"
 import { Context, Predicate, Record, type Schema } from "effect"
 import { hash } from "node:crypto"
+import { isDeepStrictEqual } from "node:util"
 import * as Format from "./Format.ts"
 import type { Found } from "./RunRequests.ts"
 
@@ -22,6 +23,15 @@ export const withoutDefaults = (fields: Schema.Struct.Fields | undefined, encode
 
 export const digestOf = (encoded: unknown, given: unknown): string =>
   hash("sha256", JSON.stringify(restricted(encoded, given)), "base64url").slice(0, 12)
+
+/** Stands for `given` in the store. It has only the names of the fields, and true for a part without defaults. */
+export const shapeOf = (encoded: unknown, given: unknown): unknown => {
+  if (isDeepStrictEqual(restricted(encoded, given), restricted(encoded, true))) return true
+  if (Array.isArray(encoded)) return encoded.map((item, at) => shapeOf(item, (given as Array<unknown>)[at]))
+  const [all, written] = [encoded, given] as Array<Record<string, unknown>>
+  const fields = Record.filter(all!, (_, name) => (isRecord(written) ? written : all!)[name] !== undefined)
+  return Record.map(fields, (value, name) => shapeOf(value, written![name]))
+}
 
 /** Whether the run has begun with another payload than this start. One of an older layout has no digest, and loses that payload when it continues. */
 export const differs = ({ head, start: first }: Found, start: Format.Row, given: unknown): boolean => {

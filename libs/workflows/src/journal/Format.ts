@@ -355,9 +355,7 @@ export interface Reference {
 export const clockType = "Workflow/-/DurableClock"
 export const clockPrefix = "DurableClock/"
 
-/** The topic of a wake-up that reports a dropped event begins with this. The name of the event follows. */
-export const droppedPrefix = "dkv/Dropped/"
-/** The same for a wake-up that lets the owner look at the requests for a start. The id of one may follow. */
+/** The topic of a wake-up that lets the owner look at the requests for a start begins with this. The id of one may follow. */
 export const startPrefix = "dkv/Start/"
 /** The same for a wake-up that pauses a run, because its body has gone on after it has left. The reason follows. */
 export const strayPrefix = "dkv/Stray/"

@@ -3,7 +3,6 @@ import type { Client, ClientError } from "@dkv/client"
 import { Clock, Effect, Option, Stream } from "effect"
 import type { ClusterError } from "effect/cluster"
 import * as Limits from "@dkv/shards/base/Limits"
-import * as Warnings from "@dkv/shards/base/Warnings"
 import * as StoredRequests from "@dkv/shards/storage/StoredRequests"
 import * as Changes from "@dkv/shards/storage/Changes"
 import { type Commits, orPersistenceError } from "@dkv/shards/storage/Commits"
@@ -13,6 +12,7 @@ import * as Records from "@dkv/shards/storage/Records"
 import type { Store } from "@dkv/shards/storage/Store"
 import * as Format from "./Format.ts"
 import * as IdempotencyReceipts from "./IdempotencyReceipts.ts"
+import * as Undelivered from "./Undelivered.ts"
 
 export interface Access {
   readonly store: Store
@@ -88,21 +88,31 @@ export const listingOf = (
   status: Format.Status
 ): string => layout.run(status, address, Format.timeOf(requestId))
 
-/** Returns false if the run exists already. */
-export const start = (access: Access, row: Format.Row): Written<boolean> =>
+/**
+ * Returns false if the run exists already. Within a transaction, only the commit shows that. With `given`, which is from
+ * `FirstPayload.shapeOf`, the payloads are then compared later.
+ */
+export const start = (access: Access, row: Format.Row, given?: unknown): Written<boolean> =>
   Effect.flatMap(Changes.current, (transaction) =>
     send(
       access,
       transaction === undefined ? { ...row, isListed: true } : row,
-      ({ writes }) => writes.set(listingOf(access.store.layout, row, "running"), new Uint8Array())
+      ({ writes }) => writes.set(listingOf(access.store.layout, row, "running"), new Uint8Array()),
+      given === undefined ?
+        undefined :
+        () =>
+          Undelivered.messageOf(access, row.envelope.address, row.ownKey, {
+            name: "start",
+            input: { start: row, given }
+          })
     ))
 
 /**
- * Stores an event, unless the run has one with its name. An event may come before its run, and then goes to `early`. One for a run that
- * was removed is dropped. With `warns`, an event that is not stored is logged. The result is also true for a repeated idempotency key.
+ * Stores an event, unless the run has one with its name, or was removed. An event may come before its run, and then goes to `early`.
+ * The result is also true for a repeated idempotency key.
  *
- * Within a transaction, another sender may still come first. The result is then true, and the commit stores a notice in the place of
- * the event. The owner of the run logs that, because the sender may never learn how its commit has ended.
+ * Within a transaction, another sender may still come first. The result is then true, and the commit stores `notice` in the place of
+ * the event.
  */
 export const signal = Effect.fnUntraced(
   function*(
@@ -110,7 +120,7 @@ export const signal = Effect.fnUntraced(
     entity: Entity,
     { idempotencyKey, step, ...event }: Format.Event & IdempotencyReceipts.Keyed,
     early?: Address,
-    warns = false
+    notice?: () => Changes.Notice
   ) {
     const { client, layout } = access.store
     const keys = [layout.keyed(entity, "run", ""), layout.keyed(entity, "deferred", event.name), layout.removed(entity)]
@@ -120,9 +130,7 @@ export const signal = Effect.fnUntraced(
       if (receipt.exists) return true
       const isLate = removed !== undefined && !(yield* startsInCommit(layout, entity))
       const address = run === undefined ? isLate ? undefined : early : addressIn(run)
-      if (earlier !== undefined || address === undefined) {
-        return yield* Effect.as(warns ? warnOfDropped(entity, event.name) : Effect.void, false)
-      }
+      if (earlier !== undefined || address === undefined) return false
       const sentAt = yield* Clock.currentTimeMillis
       const row = { ...Format.row(access.nextId(), address, "deferred", event.name, event), sentAt }
       const expectRun = (changes: Changes.Changes): void => {
@@ -133,20 +141,11 @@ export const signal = Effect.fnUntraced(
       }
       const transaction = yield* Changes.current
       if (transaction !== undefined) receipt.put(transaction, row.envelope.requestId)
-      const topic = warns ? Format.droppedPrefix + event.name.slice(0, Limits.droppedNameLengthMax) : undefined
-      if (yield* send(access, row, expectRun, topic)) return true
+      if (yield* send(access, row, expectRun, notice)) return true
     }
   },
   orPersistenceError
 )
-
-export const warnOfDropped = (entity: Entity, event: string): Effect.Effect<void> =>
-  Warnings.warn(
-    `${Format.nameOf(entity)} ${event}`,
-    `the event "${event}" for the workflow ${Format.nameOf(entity)} ${entity.entityId} is dropped, ` +
-      "because that run has an event with this name already, or has been removed. " +
-      "To deliver each one, define the event with { repeats: true }"
-  )
 
 /** The rank in a full store of a run that has this event. */
 export const rankOf = (event: string | undefined): number => {
@@ -206,21 +205,16 @@ export const wake = (
   address: Address,
   topic?: string
 ): void => {
-  const { key, value } = wakeUp(layout, requestId, address, topic)
-  writes.set(key, value)
-}
-
-const wakeUp = (layout: Layout, requestId: string, address: Address, topic: string | undefined): Changes.Notice => {
   const row = Format.row(requestId, address, "resume", undefined, { childExecutionId: topic })
-  return { key: layout.pending(row.envelope), value: Records.encode({ ...row, isSingle: true }) }
+  writes.set(layout.pending(row.envelope), Records.encode({ ...row, isSingle: true }))
 }
 
-/** Stores a request unless its key exists. Within a transaction it joins that, without `more`. A duplicate then wakes the run with `topic`. */
+/** Stores a request unless its key exists. Within a transaction it joins that, without `more`. A duplicate then writes `notice`. */
 export const send = (
-  { commits, nextId, store: { layout } }: Access,
+  { commits, store: { layout } }: Access,
   row: Format.Row,
   more?: (changes: Changes.Changes) => void,
-  topic?: string
+  notice?: () => Changes.Notice
 ): Written<boolean> =>
   Effect.flatMap(Changes.current, (transaction) => {
     const [name, value] = [Records.nameOf(row), Records.encode(row)]
@@ -230,8 +224,7 @@ export const send = (
       : 0
     if (bytes > Limits.recordBytesMax) return Effect.die(Records.tooLarge(row, bytes))
     if (transaction !== undefined) {
-      const notice = topic === undefined ? undefined : wakeUp(layout, nextId(), row.envelope.address, topic)
-      transaction.addKeyed(keys[0], { requestId: name.requestId, keys, value, notice })
+      transaction.addKeyed(keys[0], { requestId: name.requestId, keys, value, notice: notice?.() })
       return Effect.succeed(true)
     }
     return commits.attempt((changes) => {

@@ -1,20 +1,27 @@
 /** Sends an event that does not repeat. One that no run can take is refused, so that its sender does not report a success. */
 import { Effect, Option } from "effect"
+import { isDeepStrictEqual } from "node:util"
 import * as EventQueue from "./EventQueue.ts"
+import type * as Format from "./Format.ts"
 import * as IdempotencyReceipts from "./IdempotencyReceipts.ts"
 import * as RunRequests from "./RunRequests.ts"
+import * as Undelivered from "./Undelivered.ts"
 import { persistently } from "@dkv/shards/base/Retries"
 import { orPersistenceError } from "@dkv/shards/storage/Commits"
-import type { Address } from "@dkv/shards/storage/Layout"
+import * as Records from "@dkv/shards/storage/Records"
 
 /** It waits for the cluster. Returns the refusal, if there is one. */
 export const send = (
   access: RunRequests.Access,
-  address: Address,
-  sent: EventQueue.Sent
+  { address, exit, idempotencyKey, kind, name, step }: Undelivered.Event & EventQueue.Sent,
+  runKey?: string
 ): Effect.Effect<EventQueue.Refused | undefined> =>
   Effect.suspend(() => {
     const { store, store: { client, layout } } = access
+    const sent = { name, exit, idempotencyKey, step }
+    // It has no key, because the commit stores the receipt in any case.
+    const notice = () =>
+      Undelivered.messageOf(access, address, runKey, { name: "emit", input: { address, kind, name, exit } })
     // After an outage, an attempt may find the event of an earlier one.
     const ids = new Set<string | undefined>()
     const nextId = (): string => {
@@ -26,10 +33,12 @@ export const send = (
       const { hasEnded } = yield* EventQueue.look(store, address, { bytes: 0 })
       const isStored = hasEnded
         ? (yield* IdempotencyReceipts.read(store, address, sent.name, sent)).exists
-        : yield* RunRequests.signal({ ...access, nextId }, address, sent, address)
+        : yield* RunRequests.signal({ ...access, nextId }, address, sent, address, notice)
       if (isStored) return undefined
       const stored = Option.getOrUndefined(yield* client.get(layout.keyed(address, "deferred", sent.name)))
       if (ids.has(RunRequests.idIn(stored))) return undefined
+      const first = stored && Records.decode<Format.Row>(stored).envelope.payload as Format.Event
+      if (kind === "deferred" && isDeepStrictEqual(first?.exit, exit)) return undefined
       return hasEnded || stored === undefined
         ? EventQueue.ended(address, sent)
         : EventQueue.refusal("Duplicate", address, sent, duplicate)

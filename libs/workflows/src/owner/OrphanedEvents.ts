@@ -5,16 +5,16 @@ import { persistently } from "@dkv/shards/base/Retries"
 import type { Address } from "@dkv/shards/storage/Layout"
 import { clockOf } from "@dkv/shards/storage/Store"
 import * as Format from "../journal/Format.ts"
+import * as Undelivered from "../journal/Undelivered.ts"
 import type { Loaded } from "./PassOutcomes.ts"
 
-/** An event waits for its run, but not for ever. One that was meant for a removed run goes at once. */
+/** An event waits for its run, but not for ever. Then it is listed as failed, and so is one for a removed run at once. */
 export const keepEvents = Effect.fnUntraced(function*({ journal, rows, shared, writer }: Loaded, address: Address) {
   const { client, layout } = shared.store
   if (journal.events.size + journal.unread.size === 0 && journal.head === undefined) return
   const isLate = Option.isSome(yield* persistently("read a workflow")(client.get(layout.removed(address))))
   const wall = yield* Clock.currentTimeMillis
   const now = (yield* clockOf(shared.store)).forRemovals()
-  const dropped: Array<string> = []
   let wakeAt: number | undefined
   for (const event of [...journal.events.values(), ...journal.unread.all.filter(({ start }) => start === undefined)]) {
     // `sentAt` is too early if the clock of the sender had jumped back. The time in an id is not.
@@ -25,26 +25,31 @@ export const keepEvents = Effect.fnUntraced(function*({ journal, rows, shared, w
       wakeAt = Math.min(wakeAt ?? Infinity, end > wall ? end : wall + Limits.clockJumpPauseMillis)
       continue
     }
-    if ("id" in event) writer.add({ fill: (changes) => rows.removeUnread(changes, event) })
-    else writer.add({ fill: (changes) => rows.removeEvent(changes, event.name) })
-    if (!Format.isControl(event.name) && !event.name.startsWith(Format.clockPrefix)) dropped.push(event.name)
+    const { exit, name } = event
+    const kind = "id" in event ? "repeated" : "single"
+    const refusal = `the event "${name}" for a run of ${Format.nameOf(address)} was not delivered: ${reasonOf(isLate)}`
+    const failed = Undelivered.isOfEngine(name)
+      ? undefined
+      : Undelivered.messageOf(shared, address, undefined, {
+        name: "emit",
+        input: { address, kind, name, exit, refusal }
+      })
+    writer.add({
+      fill: (changes) => {
+        if ("id" in event) rows.removeUnread(changes, event)
+        else rows.removeEvent(changes, name)
+        if (failed !== undefined) changes.writes.set(failed.key, failed.value)
+      }
+    })
   }
   yield* writer.commit((changes) => {
     const alarm = rows.setAlarm(changes, wakeAt)
     if (alarm !== undefined) rows.putHead(changes, { alarm })
     else changes.writes.set(layout.keyed(address, "head", ""), undefined)
   })
-  if (dropped.length > 0) yield* warnOfDropped(address, dropped, isLate)
 })
 
-const warnOfDropped = (address: Address, events: ReadonlyArray<string>, isLate: boolean): Effect.Effect<void> => {
-  const names = [...new Set(events)].slice(0, Limits.largestTypesShown).join(", ")
-  const reason = isLate
+const reasonOf = (isLate: boolean): string =>
+  isLate
     ? "that run has finished and was removed"
     : `that run has not started within ${Limits.earlyEventMillis / 86_400_000} days. Check the key that the sender uses`
-  return Effect.logWarning(
-    `events for the workflow ${
-      Format.nameOf(address)
-    } with the id ${address.entityId} are dropped (${names}): ${reason}`
-  )
-}

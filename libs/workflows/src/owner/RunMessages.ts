@@ -131,11 +131,6 @@ const topicOf = ({ record }: InboxEntry): string | undefined =>
   (record.envelope.payload as { readonly childExecutionId?: string | null }).childExecutionId ?? undefined
 
 const acknowledge = ({ rows, shared, writer }: PassOutcomes.Loaded, message: InboxEntry): void => {
-  const { address, tag } = message.record.envelope
-  const topic = tag === "resume" ? topicOf(message) : undefined
-  if (topic?.startsWith(Format.droppedPrefix) === true) {
-    shared.fork(RunRequests.warnOfDropped(address, topic.slice(Format.droppedPrefix.length)))
-  }
   message.state = "running"
   writer.add({ fill: (changes) => rows.acknowledge(changes, message), done: () => shared.mailboxes.finish(message) })
 }

@@ -119,8 +119,7 @@ export const request = (parts: Parts, row: Format.Row, options: StartRequests.Op
     )
     if ((yield* Changes.current) === undefined) yield* NextRun.advance(parts, address, [requestId])
   })
-  const store = (write: Parameters<typeof Emitting.store>[4]) =>
-    Emitting.store(parts, address, title, [row, options], write)
+  const store = (write: Parameters<typeof Emitting.store>[3]) => Emitting.store(parts, title, [row, options], write)
   // A step outlasts an outage, and its key makes it safe to repeat.
   const inStep = Within.use((job) =>
     store((step) =>

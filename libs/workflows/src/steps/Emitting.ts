@@ -1,6 +1,7 @@
 /** Sends an event to a run. In a body, that is a step. */
 import { Clock, Effect } from "effect"
 import type { ClusterError } from "effect/cluster"
+import { hash } from "node:crypto"
 import { ActorError } from "@dkv/shards/base/errors/ActorError"
 import * as Limits from "@dkv/shards/base/Limits"
 import { isFull, persistently } from "@dkv/shards/base/Retries"
@@ -10,7 +11,7 @@ import * as Changes from "@dkv/shards/storage/Changes"
 import type { Address } from "@dkv/shards/storage/Layout"
 import type { StepOfRun } from "@dkv/shards/storage/Records"
 import { type Body } from "../body/Body.ts"
-import { type Job, repeaterOf, Within } from "../body/Task.ts"
+import { Around, type Job, repeaterOf, Within } from "../body/Task.ts"
 import * as Format from "../journal/Format.ts"
 import * as EventQueue from "../journal/EventQueue.ts"
 import * as RunRequests from "../journal/RunRequests.ts"
@@ -18,6 +19,7 @@ import { Later, match, once } from "./ActorSteps.ts"
 import * as OriginalPayload from "./OriginalPayload.ts"
 import * as WaitSteps from "./WaitSteps.ts"
 import * as SingleEvents from "../journal/SingleEvents.ts"
+import * as Undelivered from "../journal/Undelivered.ts"
 
 export interface Parts extends RunRequests.Access {
   readonly reserve: Reserve
@@ -28,35 +30,19 @@ export interface Parts extends RunRequests.Access {
 /** Effect's engine has no option for an idempotency key, so `Workflows.emit` adds it to the definition. */
 export interface Definition extends WaitSteps.Event {
   readonly idempotencyKey?: string | undefined
+  readonly runKey?: string
 }
 
 /** An event that repeats may die with `ActorError`. A send that is interrupted by a close may still have been stored. */
 export const send = Effect.fnUntraced(
   function*(parts: Parts, address: Address, definition: Definition, { exit, name }: Format.Event) {
     const { executionId, workflowName } = Format.referenceOf(address)
-    const { idempotencyKey } = definition
     const repeats = WaitSteps.repeats(definition)
-    const signal = (warns: boolean) =>
-      persistently("send an event to a workflow")(
-        Effect.withFiber((fiber) =>
-          RunRequests.signal(
-            parts,
-            address,
-            { name, exit, idempotencyKey, step: repeaterOf(fiber) },
-            address,
-            warns
-          )
-        )
-      )
-    // Effect's `DurableDeferred.done` cannot fail. Nor may a handler or a step, which would be tried again in vain.
-    const mayRefuse = "idempotencyKey" in definition && (yield* Changes.current) === undefined &&
-      repeaterOf(yield* Effect.fiber) === undefined
-    const single = Effect.flatMap(
-      SingleEvents.send(parts, address, { name, exit, idempotencyKey }),
-      (refused) => refused === undefined ? Effect.void : Effect.die(errorOf(refused))
-    )
-    const sent = repeats ? queue(parts, address, { name, exit, idempotencyKey }) : Effect.asVoid(signal(true))
-    yield* match(() => mayRefuse && !repeats ? single : parts.withWarnings(Effect.asVoid(sent)), (body, fiber) => {
+    const kind = repeats ? "repeated" : "idempotencyKey" in definition ? "single" : "deferred"
+    const sent: Effect.Effect<Later | boolean | void> = kind === "deferred" && Undelivered.isOfEngine(name)
+      ? persistently("send an event to a workflow")(RunRequests.signal(parts, address, { name, exit }, address))
+      : deliver(parts, { address, kind, name, exit }, definition)
+    yield* match(() => parts.withWarnings(Effect.asVoid(sent)), (body, fiber) => {
       if (repeats || body.instance.executionId !== executionId || body.instance.workflow._tag !== workflowName) {
         const step = emitNameOf(body, `${workflowName}/${executionId}/${name}`)
         return once(
@@ -68,7 +54,7 @@ export const send = Effect.fnUntraced(
       }
       const isRace = Format.isRace(name)
       return Effect.andThen(
-        once(body, { name, isAlwaysWanted: true }, isRace ? signal(false) : sent, "plain"),
+        once(body, { name, isAlwaysWanted: true }, sent, "plain"),
         isRace ? Effect.asVoid(WaitSteps.event(body, { ...definition, name }, { isOwn: true })) : Effect.void
       )
     })
@@ -78,13 +64,56 @@ export const send = Effect.fnUntraced(
 const errorOf = (cause: EventQueue.Refused): ActorError =>
   new ActorError({ message: cause.message, reason: cause.reason, cause })
 
-const queue = (parts: Parts, address: Address, sent: EventQueue.Sent): Effect.Effect<Later | void> =>
-  store(parts, address, `the event "${sent.name}"`, sent, (step) => EventQueue.send(parts, address, { ...sent, step }))
+/** If no run can take the event, a caller gets that refusal. Any other sender continues, and the event is listed as failed. */
+const deliver = Effect.fnUntraced(
+  function*(parts: Parts, given: Undelivered.Event, definition: Definition): Effect.fn.Return<Later | void> {
+    const [fiber, transaction] = [yield* Effect.fiber, yield* Changes.current]
+    const job = transaction === undefined ? fiber.getRef(Within) ?? fiber.getRef(Around) : undefined
+    const event = { ...given, idempotencyKey: definition.idempotencyKey ?? (job && derivedKey(job, given)) }
+    const { address, exit, idempotencyKey, kind, name } = event
+    const step = repeaterOf(fiber)
+    const refuse = (refused: EventQueue.Refused): Effect.Effect<void> => {
+      // Effect's `DurableDeferred.done` cannot fail. Nor may a handler or a step, which would be tried again in vain.
+      if (kind !== "deferred" && (transaction ?? job) === undefined) return Effect.die(errorOf(refused))
+      const { key, value } = Undelivered.messageOf(parts, address, definition.runKey, {
+        name: "emit",
+        input: { ...event, refusal: refused.message },
+        key: `${name}/${idempotencyKey ?? parts.nextId()}`,
+        step
+      })
+      const fill = ({ writes }: Changes.Changes): void => void writes.set(key, value)
+      return transaction === undefined
+        ? Effect.asVoid(persistently("list an event as failed")(parts.commits.attempt(fill)))
+        : Effect.sync(() => fill(transaction))
+    }
+    if (kind === "repeated") {
+      const sent = { name, exit, idempotencyKey, step }
+      return yield* store(parts, `the event "${name}"`, sent, () =>
+        Effect.catchIf(
+          EventQueue.send(parts, address, sent),
+          (error): error is EventQueue.Refused => error._tag === "Refused" && error.reason === "Ended",
+          refuse
+        ))
+    }
+    const refused = yield* SingleEvents.send(parts, { ...event, step }, definition.runKey)
+    if (refused !== undefined) yield* refuse(refused)
+  }
+)
+
+/** How often each attempt has sent each event. */
+const counts = new WeakMap<Job, Map<string, number>>()
+
+/** The next attempt of a step gives the same event the same key. So that is neither stored twice, nor refused as its own duplicate. */
+const derivedKey = (job: Job, { address, exit, name }: Undelivered.Event): string => {
+  const id = hash("sha256", JSON.stringify([job.key, address.entityType, address.entityId, name, exit]), "base64url")
+  const own = counts.get(job) ?? new Map<string, number>()
+  counts.set(job, own.set(id, (own.get(id) ?? 0) + 1))
+  return `dkv:${id.slice(0, 22)}.${own.get(id)}`
+}
 
 /** Runs a write that may be refused. In a body, it returns `Later` for a receiver that is behind. */
 export const store = Effect.fnUntraced(function*(
   parts: Parts,
-  address: Address,
   title: string,
   value: unknown,
   write: (step: StepOfRun | undefined) => Effect.Effect<void, EventQueue.Refused | ClusterError.PersistenceError>
@@ -100,10 +129,7 @@ export const store = Effect.fnUntraced(function*(
   return yield* Effect.catchTags(write(repeaterOf(yield* Effect.fiber)), {
     Refused: (cause): Effect.Effect<Later | void> => {
       if (cause.reason === "Full" && isOfBody) return later(job, cause.message)
-      // A handler or a step would be tried again in vain.
-      return cause.reason === "Ended" && (transaction ?? job) !== undefined
-        ? Effect.logWarning(`${cause.message}. Its execution id is ${address.entityId}`)
-        : Effect.die(errorOf(cause))
+      return Effect.die(errorOf(cause))
     },
     PersistenceError: (cause) =>
       refuse(`${title} ${isFull(cause.cause) ? "was not" : "may or may not be"} stored: ${cause.message}`, cause)

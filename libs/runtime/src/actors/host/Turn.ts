@@ -67,6 +67,7 @@ const collect = Effect.fnUntraced(function*(setting: Setting, job: Job): Effect.
     source: job._tag === "Call" && job.message.key === undefined
       ? undefined
       : () => KeyedResults.sourceOf(sender.store.layout, address, job),
+    isRetried: job.message.hasFailed,
     settled,
     usesOtherKeys: false,
     hasFailed: false,
