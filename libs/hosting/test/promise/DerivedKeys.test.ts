@@ -64,12 +64,30 @@ describe.each(["a handler", "a step", "a handler with app", "a step with app"])(
     expect([attempts(), await balance()]).toEqual([3, 11])
   })
 
+  it.each(
+    [
+      [undefined, undefined, 1, 0],
+      ["repeat", undefined, 2, 100],
+      ["repeat", "repeat", 3, 0]
+    ] as const
+  )("a call that is taken back is not skipped, with %s and %s", async (first, second, entries, left) => {
+    const held: Array<number> = []
+    const { balance, begin } = await start(place, async ({ call }) => {
+      const ann = call(Wallet, "ann")
+      await ann.add(100, { onRetry: first })
+      held.push(await ann.balance())
+      await ann.take(undefined, { onRetry: second })
+    })
+    await begin()
+    expect([held, await balance()]).toEqual([Array(entries).fill(100), left])
+  })
+
   it("a call that has committed nothing runs again, and one that has polled takes once", async () => {
     const seen: Array<number> = []
     const { balance, begin } = await start(place, async ({ call }) => {
       const ann = call(Wallet, "ann")
       seen.push(await ann.balance())
-      while (!(await ann.take())) await ann.add(300)
+      while (!(await ann.take(undefined, { onRetry: "skip" }))) await ann.add(300, { onRetry: "skip" })
     })
     await begin()
     expect([seen, await balance()]).toEqual([[0, 200, 200], 200])

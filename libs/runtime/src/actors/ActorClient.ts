@@ -19,7 +19,7 @@ import {
 import * as Limits from "@dkv/shards/base/Limits"
 import * as CallSites from "@dkv/shards/base/CallSites"
 import { IdempotencyError } from "@dkv/shards/base/errors/IdempotencyError"
-import * as Records from "@dkv/shards/storage/Records"
+import { Mistake } from "@dkv/shards/base/errors/Mistake"
 import * as Fingerprint from "./Fingerprint.ts"
 import { payloadError } from "@dkv/shards/base/errors/PayloadError"
 import { millisOf } from "@dkv/shards/base/time/Durations"
@@ -29,6 +29,7 @@ import type { Outgoing } from "@dkv/shards/delivery/outbox/Sender"
 import type { Lost } from "./calls/Channel.ts"
 import * as DerivedKeys from "./DerivedKeys.ts"
 import { resultKeysOf } from "./host/Job.ts"
+import * as KeyedResults from "./host/KeyedResults.ts"
 import { Actors, type Parts } from "./ActorsService.ts"
 import * as Changes from "@dkv/shards/storage/Changes"
 import type { Address, Entity } from "@dkv/shards/storage/Layout"
@@ -42,11 +43,16 @@ import * as Dates from "@dkv/shards/base/time/Dates"
 export interface CallOptions {
   /** Of all calls and sends to one actor with this key, only the first runs. A repeat gets its result, and another call or payload is refused. */
   readonly idempotencyKey?: string | undefined
+  /**
+   * Within a step or a handler that is tried again: whether the call runs in each attempt, or takes effect once. Without it, the call
+   * takes effect once, but a retry pauses after two different calls that have changed one actor.
+   */
+  readonly onRetry?: "repeat" | "skip" | undefined
   /** Default 30 seconds. */
   readonly timeout?: Duration.Input | undefined
 }
 
-export interface SendOptions extends Pick<CallOptions, "idempotencyKey"> {
+export interface SendOptions extends Pick<CallOptions, "idempotencyKey" | "onRetry"> {
   /** The message is delivered after this time. It waits in the store, and takes no memory. A negative time counts as 0. */
   readonly delay?: Duration.Input | undefined
 }
@@ -91,7 +97,7 @@ export const call = (
         // The journal compares the payload of a step, so its key needs no fingerprint.
         (key) =>
           options.idempotencyKey === undefined
-            ? call({ ...target, fingerprint: null }, payload, { ...options, idempotencyKey: key })
+            ? call({ ...target, fingerprint: null }, payload, { timeout: options.timeout, idempotencyKey: key })
             : dieOfUsedKey(call(target, payload, options))
       )
   )
@@ -137,7 +143,9 @@ const callTraced = Effect.fnUntraced(function*(target: Target, payload: unknown,
   }
   const address = addressOf(parts, target)
   const ask = (message: Message) => parts.router.call({ address, message, trace, deadline })
-  const answer = yield* attempt === undefined ? ask(message) : attempt.withKey(target, message, ask, hasCommitted)
+  const answer = yield* attempt === undefined
+    ? ask(message)
+    : attempt.withKey(target, message, choiceOf(parts, options), ask, hasCommitted)
   if ("wait" in answer) return yield* late(answer.wait)
   if ("refused" in answer) {
     return yield* new ActorError({ message: `${titleOf(target, message)} was refused: ${answer.refused}` })
@@ -151,8 +159,10 @@ const callTraced = Effect.fnUntraced(function*(target: Target, payload: unknown,
 })
 
 /** An answer without `of` is that of a call that has changed nothing. */
-const hasCommitted = (answer: Answer | Lost, { fingerprint }: Message): boolean =>
-  "of" in answer && answer.of?.fingerprint === fingerprint
+const hasCommitted = (answer: Answer | Lost, { fingerprint }: Message): boolean | undefined =>
+  "lost" in answer ? undefined : "of" in answer && answer.of?.fingerprint === fingerprint
+
+const choiceOf = ({ sender: { nextId } }: Parts, { onRetry }: CallOptions) => ({ nextId, onRetry })
 
 export const ownCall = "a handler calls its own actor, which handles one message at a time: use send, or a function"
 
@@ -215,7 +225,9 @@ const sendTraced = Effect.fnUntraced(function*(target: Target, payload: unknown,
   const outgoing = { address: addressOf(parts, target), message, trace, deliverAt }
   if (transaction === undefined) {
     const store = (message: Message) => sendAlone(parts, target, { ...outgoing, message })
-    return yield* attempt === undefined ? store(message) : attempt.withKey(target, message, store, () => true)
+    return yield* attempt === undefined
+      ? store(message)
+      : attempt.withKey(target, message, choiceOf(parts, options), store, () => true)
   }
   if (transaction.handler !== undefined) transaction.handler.hasSent = true
   if ((yield* Within)?.step.request.kind === "send") return writeInOrder(parts, transaction, outgoing)
@@ -255,8 +267,11 @@ const sendAlone = Effect.fnUntraced(function*(parts: Parts, target: Target, outg
     }))
   const resultKeys = resultKeysOf(layout, address, outgoing)
   if (yield* commitWithout(resultKeys)) return
-  const stored = (yield* orFailure(client.getMany(resultKeys))).kvs.flatMap(Option.toArray).at(-1)
-  const conflict = stored && conflictOf(address, message, Records.decode<Outcome>(stored))
+  const result = KeyedResults.resultOf(
+    message,
+    (yield* orFailure(client.getMany(resultKeys))).kvs.map(Option.getOrUndefined)
+  )
+  const conflict = result && conflictOf(address, message, JSON.parse(result) as Outcome)
   if (conflict !== undefined) return yield* new KeyIsUsed({ message: conflict })
   yield* commitWithout([])
 })
@@ -331,7 +346,7 @@ const addressOf = ({ sharding }: Parts, { entityId, entityType, group }: Omit<Ta
 const messageOf = (
   target: Target,
   payload: unknown,
-  { idempotencyKey: key }: CallOptions,
+  { idempotencyKey: key, onRetry }: CallOptions,
   attempt?: DerivedKeys.Attempt
 ): Effect.Effect<Message> => {
   const { codecs, codecs: { rpc: { _tag: name, payloadSchema } }, entityId } = target
@@ -339,6 +354,9 @@ const messageOf = (
     return Effect.die(
       new Error("the id of an actor and an idempotencyKey must be texts: convert a number with String()")
     )
+  }
+  if (onRetry !== undefined && onRetry !== "skip" && (onRetry !== "repeat" || key !== undefined)) {
+    return Effect.die(new Mistake(`onRetry of ${name} must be "skip", or "repeat" without an idempotencyKey`))
   }
   if (key === "") {
     return Effect.die(new Error("the idempotencyKey is empty: give each message a key of its own, or leave it out"))

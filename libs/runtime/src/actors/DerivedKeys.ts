@@ -11,6 +11,13 @@
  * A call that has committed nothing stores no result, and the next equal call gets the same names:
  *
  *     A step calls `tryTake` until the third call succeeds. In the next attempt, the first call gets that result, and takes nothing.
+ *
+ * An attempt may take a call back, and nothing shows that:
+ *
+ *     A step calls `lock`, fails, and calls `release` in `finally`. The next attempt must not get the old result of `lock`.
+ *
+ * That looks like `debit` and then `addPoints`, which must not run again. So an attempt that changes one actor by two different calls
+ * leaves a _mark_ there. With that, a repeat is refused, unless the program has chosen with `onRetry`.
  */
 import { Context, Effect, Exit } from "effect"
 import { hash } from "node:crypto"
@@ -19,6 +26,8 @@ import type { Message } from "@dkv/shards/storage/encoding/Message"
 import type { Entity } from "@dkv/shards/storage/Layout"
 import { stepOf, Within } from "@dkv/workflows/body/Task"
 
+export type OnRetry = "repeat" | "skip"
+
 type Names = Required<Pick<Message, "key" | "alias">>
 
 /** The requests of one attempt. Mutable. */
@@ -26,6 +35,9 @@ export class Attempt {
   /** One of its calls has committed. So its own result has to be stored, even if it writes nothing. */
   hasCommitted = false
   private readonly source: Changes.Source
+  private id: string | undefined
+  /** The names of the calls that may have committed, by the mark of their actor. */
+  private readonly changed = new Map<string, Set<string>>()
   private readonly counts = new Map<string, number>()
   /** By request. */
   private readonly unused = new Map<string, Array<Names>>()
@@ -34,21 +46,37 @@ export class Attempt {
     this.source = source
   }
 
-  /** Sends a message that has a fingerprint. Unless it has certainly committed, the next equal one is its repeat. */
+  /**
+   * Sends a message that has a fingerprint. Unless it has certainly committed, the next equal one is its repeat.
+   *
+   * @param isCommitted returns undefined if the answer does not show that
+   */
   withKey<A, E>(
     { entityId, entityType }: Entity,
     message: Message,
+    { nextId, onRetry }: { readonly nextId: () => string; readonly onRetry: OnRetry | undefined },
     send: (keyed: Message) => Effect.Effect<A, E>,
-    isCommitted: (answer: A, message: Message) => boolean
+    isCommitted: (answer: A, message: Message) => boolean | undefined
   ): Effect.Effect<A, E> {
     return Effect.suspend(() => {
       const { id, ...holders } = this.source
-      const call = `dkv:${short([id, entityType, entityId, message.name])}`
+      this.id ??= nextId()
+      const mark = `dkv:${short([id, entityType, entityId])}`
+      const call = `dkv:${short([onRetry === "repeat" ? this.id : id, entityType, entityId, message.name])}`
       const request = `dkv:${short([call, message.fingerprint!])}`
       const names = this.unused.get(request)?.shift() ?? { key: this.next(call), alias: this.next(request) }
-      return Effect.onExit(send({ ...message, ...holders, ...names }), (exit) =>
+      const followsOther = this.changed.get(mark)?.values().some((name) => name !== message.name) === true
+      const attempt = {
+        id: this.id,
+        mark,
+        ...followsOther && { followsOther },
+        ...onRetry && { isChosen: true as const }
+      }
+      return Effect.onExit(send({ ...message, ...holders, ...names, attempt }), (exit) =>
         Effect.sync(() => {
-          if (Exit.isSuccess(exit) && isCommitted(exit.value, message)) this.hasCommitted = true
+          const outcome = Exit.isSuccess(exit) ? isCommitted(exit.value, message) : undefined
+          if (outcome !== false) this.changed.set(mark, (this.changed.get(mark) ?? new Set<string>()).add(message.name))
+          if (outcome === true) this.hasCommitted = true
           else this.unused.set(request, [...this.unused.get(request) ?? [], names])
         }))
     })

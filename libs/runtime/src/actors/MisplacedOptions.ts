@@ -4,7 +4,7 @@ import type { Target } from "./ActorClient.ts"
 import { Mistake } from "@dkv/shards/base/errors/Mistake"
 import { shown } from "@dkv/shards/base/ValueText"
 
-const options: ReadonlyArray<string> = ["idempotencyKey", "timeout", "delay"]
+const options: ReadonlyArray<string> = ["idempotencyKey", "onRetry", "timeout", "delay"]
 
 /** What a call says about its payload: that it has none, nothing, or its schema. */
 export type Declared = "none" | "any" | "schema"

@@ -132,8 +132,8 @@ const withRealChance = <A>(effect: Any<A>): Any<A> =>
   })
 
 const checkOptions = {
-  work: DefinitionChecks.known("idempotencyKey", "timeout"),
-  message: DefinitionChecks.known("idempotencyKey", "delay")
+  work: DefinitionChecks.known("idempotencyKey", "timeout", "onRetry"),
+  message: DefinitionChecks.known("idempotencyKey", "delay", "onRetry")
 }
 
 /** The schema of a call whose handler declares no payload. That may still read one, through a parameter with a default. */

@@ -198,8 +198,10 @@ export class Activation implements Owner {
     if (job.message.name === this.slowCall || this.shared.suspects.holdsBack(job, this)) return false
     if (turns.length === 0) return true
     const result = resultNameOf(job)
-    const { alias } = job.message
-    if (alias !== undefined && turns.some((turn) => turn.job.message.alias === alias)) return false
+    const { alias, attempt } = job.message
+    const writesItsKeys = ({ job: { message } }: Turn.Turn): boolean =>
+      message.alias === alias || (message.attempt?.followsOther === true && message.attempt.mark === attempt?.mark)
+    if (alias !== undefined && turns.some(writesItsKeys)) return false
     return behaviour?.runsAhead === true && behaviour === this.instance?.behaviour && !this.instance.isAbandoned &&
       this.doubtful === 0 &&
       turns.length < Limits.aheadMax && bytes < Limits.commitBytesMax && (job._tag === "Call" || !job.isSuspect) &&

@@ -64,10 +64,10 @@ export const resultNameOf = ({ message: { key } }: Pick<Job, "message">): string
 const spareNameOf = ({ message: { alias, key, name } }: Pick<Job, "message">): string | undefined =>
   alias ?? (key?.startsWith("[") === true ? JSON.stringify([name, key]) : undefined)
 
-/** The keys of `resultNameOf` and `spareNameOf`, as far as it has them. */
+/** The keys of `resultNameOf`, of `spareNameOf`, and of the mark of its attempt, as far as it has them. */
 export const resultKeysOf = (layout: Layout, address: Address, job: Pick<Job, "message">): Array<string> =>
   job.message.key === undefined
     ? []
-    : [resultNameOf(job), spareNameOf(job)].filter((name) => name !== undefined).map((name) =>
-      layout.result(address, name)
-    )
+    : [resultNameOf(job), spareNameOf(job), job.message.attempt?.mark].filter((name) => name !== undefined).map((
+      name
+    ) => layout.result(address, name))

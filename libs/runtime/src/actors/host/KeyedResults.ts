@@ -1,9 +1,9 @@
 /** The results that an actor stores under idempotency keys. */
-import type { Client } from "@dkv/client"
+import { Client } from "@dkv/client"
 import { Effect } from "effect"
 import type { Sender } from "@dkv/shards/delivery/outbox/Sender"
 import type { Changes, Source } from "@dkv/shards/storage/Changes"
-import type { Outcome } from "@dkv/shards/storage/encoding/Message"
+import type { Message, Outcome } from "@dkv/shards/storage/encoding/Message"
 import type { Address, Layout } from "@dkv/shards/storage/Layout"
 import * as Records from "@dkv/shards/storage/Records"
 import { clockOf } from "@dkv/shards/storage/Store"
@@ -15,18 +15,26 @@ export interface Found {
   readonly stored: ReadonlyArray<Client.KeyValue | undefined>
 }
 
-/** Returns the stored result, if there is one. The commit gets the condition that this has not changed. */
-export const expect = ({ expected }: Changes, { keys, stored }: Found): Client.KeyValue | undefined => {
-  keys.forEach((key, at) => expected.set(key, stored[at]?.modRevision ?? 0))
-  return stored[1] ?? stored[0]
+/** Returns `resultOf`. The commit gets the condition that this has not changed. */
+export const expect = ({ expected }: Changes, { message }: Job, { keys, stored }: Found): string | undefined => {
+  keys.slice(0, 2).forEach((key, at) => expected.set(key, stored[at]?.modRevision ?? 0))
+  return resultOf(message, stored)
+}
+
+/** The JSON of the outcome that answers a message without its handler. One that does not match the message refuses it. */
+export const resultOf = ({ attempt }: Message, stored: Found["stored"]): string | undefined => {
+  const [first, spare, other] = stored.map((one) => one && Client.text(one.value))
+  if (attempt === undefined || attempt.isChosen || spare === undefined || other === undefined) return spare ?? first
+  // An attempt repeats its own call if the answer is lost.
+  return (JSON.parse(other) as Outcome).markedBy === attempt.id ? spare : other
 }
 
 /** Stores the answer to a job, and lists it for retention. */
 export const write = Effect.fnUntraced(
   function*(sender: Sender, changes: Changes, { message }: Job, found: Found, answer: string): Effect.fn.Return<void> {
     const { layout } = sender.store
-    const { alias, heldBy, name, step } = message
-    const [first, spare] = found.keys as readonly [string, string]
+    const { alias, attempt, heldBy, name, step } = message
+    const [first, spare, mark] = found.keys as readonly [string, string, string]
     const key = alias !== undefined || found.stored[1] !== undefined ? spare : first
     const keys: [string, ...Array<string>] = [key.slice(layout.prefix.length)]
     changes.writes.set(key, Buffer.from(answer))
@@ -34,6 +42,11 @@ export const write = Effect.fnUntraced(
       // A repeat is answered by its alias. So each request that reads this key is another one, and must not match.
       changes.writes.set(first, Records.encode({ output: null, of: { name, fingerprint: "" } } satisfies Outcome))
       keys.push(first.slice(layout.prefix.length))
+    }
+    if (attempt?.followsOther && found.stored[2] === undefined) {
+      const marked: Outcome = { output: null, of: { name, fingerprint: "" }, markedBy: attempt.id }
+      changes.writes.set(mark, Records.encode(marked))
+      keys.push(mark.slice(layout.prefix.length))
     }
     changes.writes.set(
       layout.finished("idempotencyKeys", (yield* clockOf(sender.store)).forRecords(), sender.nextId()),

@@ -1,5 +1,5 @@
 /** Runs the handler of one job, and collects all that its commit has to write. */
-import { Client } from "@dkv/client"
+import type { Client } from "@dkv/client"
 import { Effect, type Exit, Predicate, Result } from "effect"
 import { ActorError } from "@dkv/shards/base/errors/ActorError"
 import { IdempotencyError } from "@dkv/shards/base/errors/IdempotencyError"
@@ -88,8 +88,7 @@ const collect = Effect.fnUntraced(function*(setting: Setting, job: Job): Effect.
     if (job.verdict !== undefined) return yield* fail(job, job.verdict.defect)
   }
   const found = { keys: resultKeysOf(sender.store.layout, address, job), stored: setting.results }
-  const stored = KeyedResults.expect(changes, found)
-  const result = stored && Client.text(stored.value)
+  const result = KeyedResults.expect(changes, job, found)
   if (job._tag === "Sent" && result !== undefined) {
     const outcome = JSON.parse(result) as Outcome
     const conflict = conflictOf(address, job.message, outcome)

@@ -12,6 +12,8 @@ export interface Message {
   readonly key?: string
   /** Only if dkv has derived the key: the name of its result. See `DerivedKeys.ts`. */
   readonly alias?: string
+  /** With `alias`. */
+  readonly attempt?: Attempt
   /** Of the name and the payload, if the message has a key. Its result is only for the same request. */
   readonly fingerprint?: string
   /** Its sender waits for a stored reply. Only callers of layout 1 set it. */
@@ -29,6 +31,17 @@ export interface Message {
   readonly hasFailed?: true
 }
 
+/** The attempt of a step or a handler that has sent a message. See `DerivedKeys.ts`. */
+export interface Attempt {
+  readonly id: string
+  /** The name of a result that all attempts share at this actor. It shows that one of them has made two different calls. */
+  readonly mark: string
+  /** This attempt has changed the actor by another call before. */
+  readonly followsOther?: true
+  /** The program has said what a retry does with this call. */
+  readonly isChosen?: true
+}
+
 /** Of a timer with a name. It repeats if it has an interval or a cron expression. */
 export interface Timer {
   readonly name: string
@@ -44,6 +57,8 @@ export interface Outcome {
   readonly output: unknown
   /** The message, if that had a fingerprint, and this is stored. */
   readonly of?: { readonly name: string; readonly fingerprint: string }
+  /** It is the mark of the attempt with this id, and no result. */
+  readonly markedBy?: string
 }
 
 export type Final = Outcome | { readonly defect: unknown }
@@ -72,9 +87,16 @@ export const traceOf = (
     : { traceId, spanId, sampled, ...traceState !== undefined && { traceState } }
 
 /** Why a message does not run, if its key has the result of another request. 0.3.0 has stored most results without `of`. */
-export const conflictOf = (entity: Entity, message: Message, { of }: Outcome): string | undefined => {
+export const conflictOf = (entity: Entity, message: Message, { markedBy, of }: Outcome): string | undefined => {
   const { fingerprint, key, name } = message
   if (of === undefined || fingerprint === undefined || of.fingerprint === fingerprint) return undefined
+  if (markedBy !== undefined) {
+    return `${
+      titleOf(entity, message)
+    } has not run, because an earlier attempt has made it, and its call ${of.name} may have ` +
+      `taken an earlier one back. Give each of these calls { onRetry: "repeat" } if each attempt needs it, as with a lock, ` +
+      `or { onRetry: "skip" } if it must take effect once`
+  }
   if (key === undefined || message.alias !== undefined) {
     return `${
       titleOf(entity, message)
