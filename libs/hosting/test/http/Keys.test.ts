@@ -1,6 +1,7 @@
 /** The idempotency keys of callers over HTTP, beside those of server code and those of 0.3.0. */
 import { Actors } from "@dkv/runtime"
 import { Effect, Layer, Option } from "effect"
+import { EntityId, Snowflake } from "effect/cluster"
 import { expect, it } from "vitest"
 import type { Authorize } from "../../src/promise.ts"
 import { open } from "../promise/Programs.ts"
@@ -45,7 +46,19 @@ const start = async (authorize: Authorize | "public") => {
     await app.emit(Order, "one", Item, "emitted", { idempotencyKey })
     await app.start(Order, { id: "one", items: 9 }, { event: Item, value: "carried", idempotencyKey })
   }
-  return { app, notes, post, upgrade, useKey }
+  /** Stores `add(1)` as 0.3.0 has done for a request without `authorize`. */
+  const sendOlder = (delayMillis: number) =>
+    Effect.runPromise(parts.commits.attempt((changes) => {
+      const { group, id } = parts.sharding.getShardId(EntityId.make("one"), "default")
+      const address = { shardId: { group, id }, entityType: "Cart", entityId: "one" }
+      const message = { name: "add", input: 1, key: "k" }
+      parts.sender.write(changes, {
+        address,
+        message,
+        deliverAt: Number(Snowflake.timestamp(Snowflake.Snowflake(parts.sender.nextId()))) + delayMillis
+      })
+    }))
+  return { app, notes, post, sendOlder, upgrade, useKey }
 }
 
 const withEvent = { payload: { id: "one", items: 9 }, value: "cup" }
@@ -60,6 +73,16 @@ it.each(guards)("a caller does not share its keys with server code: %s", async (
     expect(await post("start/Order?event=Item", withEvent)).toBe(202)
   }
   expect(await notes()).toEqual(["emitted", "carried", "tea", "cup"])
+})
+
+it.each(["before", "after"])("a message of 0.3.0 that arrives %s its repeat runs once", async (order) => {
+  const { app, post, sendOlder, upgrade } = await start("public")
+  await sendOlder(60_000)
+  await upgrade()
+  if (order === "before") await app.skip("2 minutes")
+  expect(await post("call/Cart/one/add", 1)).toBe(order === "before" ? 409 : 1)
+  await app.skip("2 minutes")
+  expect(await post("call/Cart/one/add", 1, "new")).toBe(2)
 })
 
 it.each(guards)("a key of 0.3.0 prevents a repeat until it expires, and shows no result: %s", async (_, authorize) => {

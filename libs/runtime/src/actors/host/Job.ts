@@ -1,5 +1,5 @@
 /** The work of an actor: calls, which are only in memory, and sent messages, which are in its inbox. */
-import type { Effect } from "effect"
+import { type Effect, Result } from "effect"
 import type { Message, Trace } from "@dkv/shards/storage/encoding/Message"
 import type { InboxEntry } from "@dkv/shards/delivery/inbox/Mailboxes"
 import type { Address, Layout } from "@dkv/shards/storage/Layout"
@@ -64,10 +64,19 @@ export const resultNameOf = ({ message: { key } }: Pick<Job, "message">): string
 const spareNameOf = ({ message: { alias, key, name } }: Pick<Job, "message">): string | undefined =>
   alias ?? (key?.startsWith("[") === true ? JSON.stringify([name, key]) : undefined)
 
-/** The keys of `resultNameOf`, of `spareNameOf`, and of the mark of its attempt, as far as it has them. */
+/**
+ * 0.3.0 has given a request without `authorize` the key `k`, and today it gets `[null,"k"]`. A message of that release may still
+ * arrive, before or after its repeat. It has no fingerprint. This is the name of the result of the other one.
+ */
+const twinNameOf = ({ fingerprint, key, step }: Message): string | undefined => {
+  if (fingerprint === undefined) return step === undefined ? `=${JSON.stringify([null, key])}` : undefined
+  const [, given] = /^\[null,(".*")\]$/s.exec(key!) ?? []
+  return given && Result.getOrUndefined(Result.try(() => `=${JSON.parse(given)}`))
+}
+
+/** The keys of its result, of its spare result, and of the mark of its attempt or its twin. A twin may take the place of the spare result. */
 export const resultKeysOf = (layout: Layout, address: Address, job: Pick<Job, "message">): Array<string> =>
   job.message.key === undefined
     ? []
-    : [resultNameOf(job), spareNameOf(job), job.message.attempt?.mark].filter((name) => name !== undefined).map((
-      name
-    ) => layout.result(address, name))
+    : [resultNameOf(job), spareNameOf(job), job.message.attempt?.mark ?? twinNameOf(job.message)]
+      .filter((name) => name !== undefined).map((name) => layout.result(address, name))

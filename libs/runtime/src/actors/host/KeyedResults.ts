@@ -22,9 +22,15 @@ export const expect = ({ expected }: Changes, { message }: Job, { keys, stored }
 }
 
 /** The JSON of the outcome that answers a message without its handler. One that does not match the message refuses it. */
-export const resultOf = ({ attempt }: Message, stored: Found["stored"]): string | undefined => {
+export const resultOf = ({ attempt, name }: Message, stored: Found["stored"]): string | undefined => {
   const [first, spare, other] = stored.map((one) => one && Client.text(one.value))
-  if (attempt === undefined || attempt.isChosen || spare === undefined || other === undefined) return spare ?? first
+  if (other === undefined) return spare ?? first
+  if (attempt === undefined) {
+    // The result of a twin is not shown, because it may belong to a private call. One with `of` is from server code of this release.
+    const isOlder = (JSON.parse(other) as Outcome).of === undefined
+    return spare ?? first ?? (isOlder ? JSON.stringify({ output: null, of: { name, fingerprint: "" } }) : undefined)
+  }
+  if (attempt.isChosen || spare === undefined) return spare ?? first
   // An attempt repeats its own call if the answer is lost.
   return (JSON.parse(other) as Outcome).markedBy === attempt.id ? spare : other
 }
