@@ -156,10 +156,21 @@ it.each([
   ["has no texts", [{ user: 1, x: 1 }], [{ user: 2 }]],
   ["has an equal one beside it", [{ n: 1, x: 1 }, { n: 1 }], [{ n: 1 }]],
   ["follows a heading", ["staff", { user: 1, x: 1 }, 0], ["staff", { user: 2 }, 0]]
-])("an unknown field is dropped with a warning, and does not move to an element that %s", (_, stored, next) => {
+])("an unknown field is reported as lost, and does not move to an element that %s", (_, stored, next) => {
   let warnings = 0
   assert.deepStrictEqual([restored(stored, next, () => warnings++), warnings], [next, 1])
 })
+
+test("a handler that would lose an unknown field commits nothing", () =>
+  Effect.gen(function*() {
+    const state = Schema.Array(Schema.Struct({ name: Schema.String }))
+    const Team = Actor.make("Team", { state, initial: [], calls: [Rpc.make("Rename")] })
+    const { client, process } = yield* Observed.make
+    const { run } = yield* process(Team.toLayer((self) => ({ Rename: () => self.set([{ name: "bob" }]) })))
+    yield* client.put("actors/state/Team/a", JSON.stringify({ version: 1, state: [{ name: "ann", isAdmin: true }] }))
+    assert.include(yield* failureOf(run(Team.call("a").Rename())), "would lose fields")
+    assert.deepStrictEqual(yield* run(Team.state("a")), [{ name: "ann" }])
+  }))
 
 const restored = (stored: unknown, next: unknown, onLoss: () => void): unknown => {
   const known: unknown = JSON.parse(JSON.stringify(stored), (name, value) => name === "x" ? undefined : value)

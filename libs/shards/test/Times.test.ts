@@ -111,9 +111,11 @@ const warningsOf = (use: () => unknown): string => {
   return warn.mock.calls.join()
 }
 
+it.each([["BST", "Asia/Dhaka"], ["ART", "Africa/Cairo"]])("the time zone %s is refused", (zone, name) => {
+  expect(() => CronExpressions.read("@daily", zone, now)).toThrow(name)
+})
+
 it.each([
-  ["BST", /read as Asia\/Dhaka/],
-  ["ART", /read as Africa\/Cairo/],
   ["Etc/GMT+1", /read as UTC-1/],
   ["UTC", /^$/],
   ["CET", /^$/]

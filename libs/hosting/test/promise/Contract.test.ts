@@ -53,10 +53,6 @@ it.each<[string, string, Code]>([
   }],
   ["invalid-label", "run.label", async (run) => {
     run.label({ stage: "x".repeat(5000) })
-  }],
-  ["parallel-drops", "drop:", (run) => {
-    const wait = (own: string) => run.wait(Note, { timeout: "1 day", drop: (text) => text !== own })
-    return Promise.all([wait("mail"), wait("refund")])
   }]
 ])("%s at %s is named once, and fails a strict test", async (kind, part, code) => {
   await runTwice(code)
@@ -72,6 +68,10 @@ it.each<[RegExp, Code]>([
   ],
   [/is blocked: .* needs a name and a time/, (run) => Reflect.apply(run.sleep, run, ["1 day"])],
   [/is paused: .* cannot be stored/, (run) => run.step("fetch", () => new Response())],
+  [/is paused: .* two open waits with drop/, (run) => {
+    const wait = (own: string) => run.wait(Note, { timeout: "1 day", drop: (text) => text !== own })
+    return Promise.all([wait("mail"), wait("refund")])
+  }],
   [/repeats: true/, async (run) => {
     await run.emit(carelessOf(async () => {}), run.key, Go)
     while (await run.wait(Go));

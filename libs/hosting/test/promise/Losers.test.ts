@@ -170,14 +170,15 @@ it.each([0, 1_000_000])(
   }
 )
 
-it("an event at which match throws stays unread, and fails a strict test", async () => {
+it("an event at which match throws pauses the run, and is judged again after the fix", async () => {
   const Note = event<string | null>("Note", { repeats: true })
-  const Flow = flowOf(async (
-    run
-  ) => [await run.wait(Note, { match: (text) => text!.length > 0 }), await run.wait(Note)])
-  const app = await open({ workflows: [Flow], strict: true })
+  let match = (text: string | null): boolean => text!.length > 0
+  const Flow = flowOf(async (run) => [await run.wait(Note, { match }), await run.wait(Note)])
+  const app = await open({ workflows: [Flow], strict: false })
   for (const text of [null, "text"]) await app.emit(Flow, "a", Note, text)
-  await expect(app.execute(Flow, { id: "a" })).rejects.toThrow("#failed-match")
+  await expect(app.execute(Flow, { id: "a" })).rejects.toThrow(/is paused: .*Losers.test.ts:\d+ that has failed/)
+  match = (text) => text !== null
+  await app.workflows.repair(Flow, "a", { action: "resume" })
   expect(await app.execute(Flow, { id: "a" })).toEqual(["text", null])
 })
 

@@ -26,7 +26,6 @@ import { firstPayload } from "./GeneratedKeys.ts"
 import { ActorError } from "@dkv/shards/base/errors/ActorError"
 import * as StartWithOptions from "@dkv/workflows/starts/StartWithOptions"
 import type { Options } from "@dkv/workflows/starts/StartRequests"
-import * as Warnings from "@dkv/shards/base/Warnings"
 import * as FirstPayload from "@dkv/workflows/journal/FirstPayload"
 
 export interface ExposedWorkflow {
@@ -68,9 +67,10 @@ export const make = (
     if (operation.idempotencyKey === undefined || keyOf(input) === keyOf(yield* validate(operation.payload))) {
       return input
     }
-    const key = keyOf(input)
-    if (keyOf(input) !== key) yield* Warnings.warn(unstableKey, unstableKey)
-    return yield* validate(yield* firstPayload(operation, yield* encode(input)))
+    const encoded = yield* encode(input)
+    // An async workflow computes one key for each copy of a payload.
+    if (keyOf(yield* validate(encoded)) !== keyOf(input)) return yield* Effect.die(new Error(unstableKey))
+    return yield* validate(yield* firstPayload(operation, encoded))
   })
   const preview = Effect.fnUntraced(
     function*(operation: RelayedOperation): Effect.fn.Return<Prepared, Problem.Problem, Actors> {

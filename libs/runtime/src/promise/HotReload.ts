@@ -34,7 +34,7 @@ export const make: Effect.Effect<Deploy, never, Scope.Scope> = Effect.gen(functi
     Effect.fnUntraced(function*(type) {
       if (!release.types.has(type.title)) release.types.set(type.title, type)
       else if (release !== current) {
-        yield* Effect.logWarning(`the program has ${type.title} twice, and runs only the first`)
+        return yield* Effect.die(new Error(`the program has ${type.title} twice: give each its own name`))
       }
       // At the end, a type stops before the services that its layer uses.
       yield* Effect.addFinalizer((exit) => {

@@ -13,7 +13,7 @@ type Received<A> = A extends void ? true : A
 
 /** The basic part of a `WorkflowRun`. Programs implement it in mocks, so it gets no further members. */
 export interface Run<Payload = never> extends Caller.Caller {
-  /** After `continueWith`, it is the key of that payload. Callers still reach the run by its first key. */
+  /** A run keeps its first key. If the payload of `continueWith` has another one, reading this pauses the run. */
   readonly key: string
   /** Does some work, and stores its result. Any error but a `Failure` leads to another attempt. */
   readonly step: <A>(

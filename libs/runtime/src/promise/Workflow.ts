@@ -28,7 +28,6 @@ import * as CallSites from "@dkv/shards/base/CallSites"
 import type { OperationPromise } from "./OperationPromise.ts"
 import * as PromisePatches from "./races/PromisePatches.ts"
 import * as AsyncContexts from "@dkv/shards/base/AsyncContexts"
-import * as MistakeWarnings from "@dkv/shards/base/MistakeWarnings"
 import * as Slices from "@dkv/workflows/turns/Slices"
 import { BodyBridge, skippedUndo } from "./BodyBridge.ts"
 import * as Deadlines from "./races/Deadlines.ts"
@@ -154,11 +153,8 @@ const drive = (
     get key() {
       const { ownKey } = body.state.journal.start!
       if (ownKey !== undefined && ownKey !== key.slice(0, Limits.namePartLengthMax)) {
-        const [line, text] = [
-          CallSites.lineOf(CallSites.capture()),
-          `the workflow ${owner.name} "${key}" ${otherKey(ownKey)}`
-        ]
-        MistakeWarnings.report(first.context(), { kind: "changed-key", line, type: owner.name, text })
+        if (!body.surroundings.isOpen) throw new Mistake(`a step ${otherKey(ownKey)}`)
+        body.pauseAtDoubt(otherKey(ownKey))
       }
       return key
     },

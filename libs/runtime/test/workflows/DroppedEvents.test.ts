@@ -5,6 +5,10 @@ import { Effect } from "effect"
 import { Workflows } from "../../src/index.ts"
 import { atOnce, type Body, ends, event, go, ok, program, send, test } from "./Flows.ts"
 
+/** A sender also reads the start of the run in a transaction. */
+const hasWritten = ({ results, succeeded }: { results: object; succeeded: boolean }): boolean =>
+  succeeded && !("start" in results)
+
 for (const count of [1, 2]) {
   test(
     `of ${count} at once, ${count - 1} is set aside, although the replies to the commits are lost`,
@@ -13,7 +17,7 @@ for (const count of [1, 2]) {
       const lost = Effect.fail(new ClientError({ reason: "Unknown", message: "no answer" }))
       const sends = ok(
         Effect.sync(() => isLossy = true),
-        atOnce(...Array.from({ length: count }, () => send("go", "other"))),
+        atOnce(...Array.from({ length: count }, (_, at) => send("go", "other", `go ${at}`))),
         Effect.sync(() => isLossy = false)
       )
       yield* flows.deploy(
@@ -21,12 +25,11 @@ for (const count of [1, 2]) {
         {},
         {
           // The repeat of a commit has a conflict, and that reply arrives.
-          around: (commit) =>
-            Effect.tap(commit, (reply) => isLossy && (reply as { succeeded: boolean }).succeeded ? lost : Effect.void)
+          around: (commit) => Effect.tap(commit, (reply) => isLossy && hasWritten(reply as never) ? lost : Effect.void)
         }
       )
       yield* ends(flows, "ok; ")
-      assert.strictEqual(yield* flows.outcome("other"), "go")
+      assert.match(String(yield* flows.outcome("other")), /^go \d$/)
       assert.lengthOf(flows.logged("is set aside"), count - 1)
       yield* flows.drained
     }

@@ -42,10 +42,10 @@ export const refusal = (millis: number) =>
 
 export const event = (name = "go") => DurableDeferred.make(name, { success: Schema.String })
 export const go = DurableDeferred.await(event())
-export const send = (name = "go", id = "one") =>
+export const send = (name = "go", id = "one", value = name) =>
   Effect.flatMap(
     DurableDeferred.tokenFromPayload(event(name), { workflow: Flow, payload: { id } }),
-    (token) => DurableDeferred.succeed(event(name), { token, value: name })
+    (token) => DurableDeferred.succeed(event(name), { token, value })
   )
 
 export const inOrder = (...all: ReadonlyArray<Body>): Body => Effect.all(all)

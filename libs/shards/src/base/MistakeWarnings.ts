@@ -3,14 +3,7 @@ import { Context } from "effect"
 import * as ProcessWarnings from "./ProcessWarnings.ts"
 import * as AsyncContexts from "./AsyncContexts.ts"
 
-export type Kind =
-  | "missing-await"
-
-  | "changed-key"
-  | "parallel-drops"
-  | "failed-match"
-  | "crossed-limits"
-  | "invalid-label"
+export type Kind = "missing-await" | "crossed-limits" | "invalid-label"
 
 export interface Breach {
   readonly kind: Kind

@@ -118,13 +118,13 @@ export const next = (
   }
   if (drop === undefined && match === undefined) return event(body, awaited, { name, timeoutMillis })
   const place = CallSites.capture()
-  const once: ReturnType<typeof event> = Effect.withFiber(({ context }) =>
-    event(body, awaited, {
-      name,
-      timeoutMillis,
-      matches: match && WaitFilters.matcher({ body, awaited, context, place }, match)
-    })
-  )
+  const once: ReturnType<typeof event> = Effect.withFiber(({ context }) => {
+    const filter = match && WaitFilters.matcher({ body, awaited, context, place }, match)
+    return Effect.tap(
+      event(body, awaited, { name, timeoutMillis, matches: filter?.matches }),
+      filter?.check ?? Effect.void
+    )
+  })
   if (drop === undefined) return once
   const drops = (value: unknown): boolean => {
     const answer = drop(value as never)

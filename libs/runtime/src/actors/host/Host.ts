@@ -228,7 +228,7 @@ export const make = Effect.fnUntraced(function*(
         ? Effect.addFinalizer(() =>
           RuntimeClock.unskipped(Effect.andThen(Effect.when(closeAll, isStopping), runs.unregister(definition)))
         )
-        : Effect.logWarning(`this runner has two workflows ${definition.workflow._tag}, and runs only the first`)
+        : Effect.die(twice(`workflows ${definition.workflow._tag}`))
     )
 
   const replace: Host["replace"] = (name, behaviour) => {
@@ -239,11 +239,7 @@ export const make = Effect.fnUntraced(function*(
 
   const register: Host["register"] = Effect.fnUntraced(function*(behaviour, isStopping) {
     const { name } = behaviour
-    if (behaviours.has(name)) {
-      return yield* Effect.logWarning(
-        `this runner has two actors ${name}, and runs only the first: give each its own name`
-      )
-    }
+    if (behaviours.has(name)) return yield* Effect.die(twice(`actors ${name}`))
     replace(name, behaviour)
     yield* Effect.addFinalizer(Effect.fnUntraced(function*() {
       yield* Effect.when(closeAll, isStopping)
@@ -319,5 +315,7 @@ export const make = Effect.fnUntraced(function*(
     count: (status) => notices.count(status)
   }
 })
+
+const twice = (types: string): Error => new Error(`this runner has two ${types}: give each its own name`)
 
 const limitOf = (limit: number | "unbounded"): number => limit === "unbounded" ? Infinity : limit

@@ -99,7 +99,7 @@ const checkZone = (timeZone: string): void => {
   // BST is in Bangladesh, ART in Egypt, ECT in France, and EST has no summer time.
   if (/^(?:[a-z]st|act|art|ect)$/i.test(timeZone)) {
     const name = new Intl.DateTimeFormat("en", { timeZone }).resolvedOptions().timeZone
-    ProcessWarnings.warn(timeZone, `the time zone "${timeZone}" is read as ${name}: ${remedy}`)
+    throw new Error(`the time zone "${timeZone}" would be read as ${name}: ${remedy}`)
   }
   // These names have the sign of POSIX, which is the opposite of the usual one.
   const [, sign, hours] = /^Etc\/GMT([+-])([1-9]\d?)$/i.exec(timeZone) ?? []

@@ -3,7 +3,6 @@ import { Client } from "@dkv/client"
 import { Effect, Option, Predicate } from "effect"
 import type { Schema } from "effect"
 import * as Limits from "../../base/Limits.ts"
-import * as Warnings from "../../base/Warnings.ts"
 import * as FirstFields from "./FirstFields.ts"
 import { isHashed } from "../Layout.ts"
 import { Blocked } from "./Blocked.ts"
@@ -163,11 +162,10 @@ export const make = <A>(name: string, definition: Definition<A>): State<A> => {
     known: unknown
   ): ReturnType<typeof encode> =>
     Effect.clockWith((clock) => {
-      let warning = Effect.void
-      const onLoss = (): void =>
-        void (warning = Warnings.warn(`${name} drops fields`, `${name} ${JSON.stringify(id)} ${dropsFields}`))
+      let isLossy = false
       const { others, versions } = unknown ?? {}
-      const whole = versions === undefined ? known : UnknownFields.restore(versions, known, onLoss)
+      const whole = versions === undefined ? known : UnknownFields.restore(versions, known, () => isLossy = true)
+      if (isLossy) return Effect.die(new Error(`${name} ${JSON.stringify(id)} ${dropsFields}`))
       const fields = others === undefined
         ? initial.fields
         : InitialFields.after(initial.fields, others.fields!, others.state, whole, removals.get(state as object))
@@ -183,7 +181,7 @@ export const make = <A>(name: string, definition: Definition<A>): State<A> => {
         )
       }
       const names = Predicate.isObject(whole) ? `,"fields":${fieldsText}` : ""
-      return Effect.as(warning, {
+      return Effect.succeed({
         text: `${text.slice(0, -1)}${names},"at":${Math.floor(clock.currentTimeMillisUnsafe())}}`,
         unknown: unknown && unknownOf(versions && UnknownFields.find(whole, known), initial.fields, fields, whole)
       })
@@ -223,8 +221,8 @@ const mayBeRenamed = (gone: string, added: string): string =>
   `raise version and give the actor a function migrate, or keep ${gone} in initial`
 
 const dropsFields =
-  "drops fields that this program does not know, because an element of a list has changed or was replaced, " +
-  "and has no id: give each element an id"
+  "would lose fields that this program does not know, because an element of a list has changed or was replaced, " +
+  "and has no id: deploy the program that has them, or raise version and write migrate to drop them"
 
 const parseJson = Option.liftThrowable((text: string): unknown => JSON.parse(text))
 
