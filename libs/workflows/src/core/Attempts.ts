@@ -7,7 +7,7 @@
 import * as Limits from "@dkv/shards/base/Limits"
 import * as RetryAfter from "@dkv/shards/base/time/RetryAfter"
 import * as Exits from "../journal/Exits.ts"
-import type * as Format from "../journal/Format.ts"
+import * as Format from "../journal/Format.ts"
 import type { Attempted } from "./Input.ts"
 import * as Reopening from "./inner/Reopening.ts"
 import * as Results from "./Results.ts"
@@ -45,7 +45,8 @@ export const run = (state: State, step: Step): void => {
   }
   // The first late attempt does not wait for the pause of the policy, which may be hours.
   const isHurried = state.isUnwanted(step) && !attempts?.late && turns === 0
-  if (state.now < dueAt && !isHurried) return state.waitUntil(step, dueAt)
+  if (state.now < dueAt && !isHurried && !state.hurried.has(step.key)) return state.waitUntil(step, dueAt)
+  state.hurried.delete(step.key)
   state.steps.move(step, "working")
   if (policy?.limit === undefined) return begin(state, step)
   // The ticket is in the journal before it is in the queue, so the run gives it up however it ends.
@@ -56,6 +57,14 @@ export const run = (state: State, step: Step): void => {
   }
   state.steps.listen(step, LimitRules.topicOf(step.entry.ticket!.id))
   state.act({ _tag: "Admit", step, needsTurn: LimitRules.needsTurn(policy.limit, step.entry, state.now) })
+}
+
+/** An operator wants the next attempts now. Returns the steps to wake. A replay may come to further ones later. */
+export const endBackoffs = (state: State): Array<Step> => {
+  const keys = state.journal.entries.values().filter(Format.isInBackoff).map(Format.keyOf).toArray()
+    .filter((key) => state.steps.open.get(key)?.state !== "working")
+  for (const key of keys) state.hurried.add(key)
+  return keys.flatMap((key) => state.steps.open.get(key) ?? [])
 }
 
 export const onAdmitted = (state: State, step: Step, { at, isReserved, waitsFor }: Turn): void => {

@@ -39,6 +39,8 @@ export class State implements Setting {
   readonly cursor: Cursor
   readonly numbering: Numbering = new Numbering()
   readonly steps: StepTable = new StepTable()
+  /** The keys of the steps whose backoff an operator has ended. */
+  readonly hurried: Set<string> = new Set()
   readonly olderTimers: OlderEntries.Timers | undefined
   phase: Phase
   /** The present turn, or the last one. */

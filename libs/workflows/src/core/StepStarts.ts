@@ -155,6 +155,7 @@ export const startNew = (state: State): void => {
 export const onWake = (state: State, topics: ReadonlyArray<string>): void => {
   const woken = new Set(topics.flatMap((topic) => state.steps.listening(topic)))
   for (const step of woken) step.isWoken = true
+  if (topics.includes(Format.retryTopic)) { for (const step of Attempts.endBackoffs(state)) woken.add(step) }
   if (state.dueAt <= state.now) {
     state.dueAt = Infinity
     for (const step of state.steps.in.waiting) {

@@ -337,6 +337,12 @@ export interface Restart {
   readonly untaken?: ReadonlyArray<string> | undefined
 }
 
+/** The value of the event `kill`, if it has one. */
+export interface Kill {
+  /** The execution ids of the children that the operator kills too. They get no interrupt, which would undo their steps. */
+  readonly spared: ReadonlyArray<string>
+}
+
 export type Result =
   | { readonly _tag: "Complete"; readonly exit: Exits.Json }
   | {
@@ -359,6 +365,8 @@ export const clockPrefix = "DurableClock/"
 export const startPrefix = "dkv/Start/"
 /** The same for a wake-up that pauses a run, because its body has gone on after it has left. The reason follows. */
 export const strayPrefix = "dkv/Stray/"
+/** The topic of a wake-up that ends the backoff of each step. */
+export const retryTopic = "dkv/Retry"
 /** The name of the call by which `execute` gives a start to the owner of its run. */
 export const directStart = "dkv/DirectStart"
 export const timerPrefix = "timer of "
@@ -395,6 +403,11 @@ export const memoKeyOf = (name: string): string => keyOf({ kind: "marker", name:
 export const isMemo = ({ kind, name }: Entry): boolean => kind === "marker" && name.startsWith(memoPrefix)
 
 const memoPrefix = "dkv/"
+
+/** Whether a step has failed, and waits for the time of its next attempt. A turn in a limit of rate does not count. */
+export const isInBackoff = ({ attempts, dueAt, exit, turns }: Entry): boolean =>
+  exit === undefined && attempts?.error !== undefined && attempts.isRunning !== true && dueAt !== undefined &&
+  turns === undefined
 
 /** Whether this is a wait that a single event has ended. */
 export const hasEvent = ({ exit, kind, taken }: Entry): boolean =>

@@ -402,7 +402,9 @@ export class OwnedRun {
       }
       if (events.has(control.skip)) return yield* Restarts.skip(writer, rows)
       if (events.has(control.kill)) {
-        yield* Children.interruptAll(shared, journal, () => true)
+        const { exit } = events.get(control.kill)!
+        const kill = exit._tag === "Success" ? exit.value as Format.Kill | null : null
+        yield* Children.interruptAll(shared, journal, () => true, new Set(kill?.spared))
         return yield* this.leave(
           loaded,
           PassOutcomes.finish(loaded, nothing, Exit.die(new Error("an operator has killed the workflow")))

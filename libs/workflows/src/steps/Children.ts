@@ -127,11 +127,13 @@ export const perform = (access: Parts, body: Body, child: Child): Effect.Effect<
 export const interruptAll = (
   access: RunRequests.Access,
   { entries, start }: Journal,
-  awaits: (key: string) => boolean
+  awaits: (key: string) => boolean,
+  spared: ReadonlySet<string> = new Set()
 ): Effect.Effect<void> =>
   Effect.suspend(() => {
     const parent = Format.referenceOf(start!.envelope.address)
     const interrupt = Effect.fnUntraced(function*(entry: Format.Entry) {
+      if (spared.has(entry.child!.executionId)) return
       const entity = Format.entityOf(entry.child!)
       const isExecuted = entry.name === Format.childNameOf(entry.child!)
       if (isExecuted && entry.exit !== undefined) return

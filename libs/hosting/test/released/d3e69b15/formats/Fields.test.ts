@@ -60,6 +60,7 @@ const addedLater: ReadonlyArray<string> = [
   "Records.Finished.ticks",
   "Records.Notice.remedy",
   "Records.Notice.status=\"paused\"",
+  "dkv/Retry",
   "dkv/Stray/",
   "dkv/seed"
 ]
