@@ -173,9 +173,18 @@ const describe = (schema: Standard | undefined): object => {
   const standard = Schema.isSchema(schema) ? Schema.toStandardJSONSchemaV1(schema)["~standard"] : schema["~standard"]
   const { jsonSchema: converter, vendor = "" } = standard as Partial<StandardJSONSchemaV1.Props>
   if (converter === undefined) return { $comment: remedies[vendor] ?? `${vendor} offers no Standard JSON Schema` }
-  // With these options, Zod and Valibot leave out only the field that they cannot describe, such as a date.
-  const options = { target: "draft-2020-12", libraryOptions: { unrepresentable: "any", errorMode: "ignore" } }
+  // With these options, Zod and Valibot leave out only the field that they cannot describe, such as a map.
+  const libraryOptions = { unrepresentable: "any", errorMode: "ignore", override: describeDate }
+  const options = { target: "draft-2020-12", libraryOptions }
   return Result.getOrElse(Result.try(() => converter.input(options)), (error) => ({ $comment: String(error) }))
+}
+
+/** Zod calls it for each part of a schema. */
+const describeDate = ({ jsonSchema, zodSchema }: { readonly jsonSchema: object; readonly zodSchema: object }): void => {
+  if (at(zodSchema, ["_zod", "def", "type"]) !== "date") return
+  const text = { type: "string", format: "date-time" }
+  const isCoerced = at(zodSchema, ["_zod", "def", "coerce"]) === true
+  Object.assign(jsonSchema, isCoerced ? text : { type: "object", properties: { $date: text }, required: ["$date"] })
 }
 
 const remedies: Readonly<Record<string, string>> = {
