@@ -1,6 +1,6 @@
 import { describe, expect } from "@effect/vitest"
-import { Effect, Fiber } from "effect"
-import { Workflows } from "../../src/index.ts"
+import { Effect, Fiber, Layer, Schema } from "effect"
+import { Actor, Actors, Workflows } from "../../src/index.ts"
 import * as Limits from "@dkv/shards/base/Limits"
 import { Target } from "../../src/http/ExternalCalls.ts"
 import * as Runners from "../Runners.ts"
@@ -128,6 +128,33 @@ describe.each(["a program", "a member"])("the routes of %s", (place) => {
       yield* client.clusterSettings({ spaceBytesMax: spaceBytes! + 50_000 })
       expect(yield* Effect.delay(ask("POST /start/Order", { id: "a" }), "10 seconds"))
         .toMatchObject([503, { message: expect.stringContaining("the room that actors need") }])
+    })
+  )
+
+  test(
+    "give a stored state the new fields of initial, but no field that a handler has removed",
+    Effect.fnUntraced(function*() {
+      const Wallet = Actor.make("Wallet", {
+        state: Schema.Struct({
+          coupon: Schema.optionalKey(Schema.String),
+          limit: Schema.Int,
+          plan: Schema.String.pipe(Schema.withDecodingDefaultKey(Effect.succeed("old")))
+        }),
+        initial: { coupon: "WELCOME", limit: 500, plan: "new" },
+        calls: []
+      })
+      const { client, process } = yield* Runners.make
+      const exposed = Actors.expose([{ actor: Wallet, calls: [], state: true }])
+      const { actors } = yield* process(Layer.merge(Wallet.toLayer(() => ({})), exposed))
+      yield* actors.ready
+      const { ask } = Shop.callerOf(place === "a program" ? actors.exposed : yield* Target.remote(actors.store))
+      const read = (fields: object) =>
+        Effect.andThen(
+          client.put("actors/state/Wallet/a", JSON.stringify({ version: 1, state: {}, fields })),
+          ask("GET /state/Wallet/a")
+        )
+      expect(yield* read({ coupon: 0, plan: [0, "own"] })).toEqual([200, { limit: 500, plan: "own" }])
+      expect(yield* read({ coupon: 0, limit: [0, 70] })).toEqual([200, { limit: 70, plan: "old" }])
     })
   )
 
