@@ -1,7 +1,7 @@
 import { assert } from "@effect/vitest"
 import { Clock, Effect, Schema } from "effect"
 import { Rpc } from "effect/rpc"
-import { MessageRepairs } from "../src/admin.ts"
+import { MessageLists, MessageRepairs } from "../src/admin.ts"
 import { Actor, type Actors } from "../src/index.ts"
 import * as Observed from "./Observed.ts"
 import * as Runners from "./Runners.ts"
@@ -57,6 +57,20 @@ test("a repeating timer goes on when an operator cancels its hanging handler", (
     yield* MessageRepairs.cancel(store, { entityType: "Alarm", entityId: "one" }, (yield* stuck("slow", 1))[0]!.message)
     yield* Effect.andThen(failed(1), Effect.sleep(2500))
     assert.isAbove(rung.length, 2)
+    assert.strictEqual(yield* MessageRepairs.retryAll(store, {}), 0)
+  }))
+
+test("a cancelled timer stays cancelled when all failed messages are retried, and can be retried alone", () =>
+  Effect.gen(function*() {
+    const { drained, failed, rung, store, use } = yield* open
+    const actor = { entityType: "Alarm", entityId: "one" }
+    yield* use((timer) => timer.after("1 day").Ring({ text: "cancelled" }))
+    const { message } = (yield* MessageLists.timers(store, actor, {})).items[0]!
+    yield* Effect.andThen(MessageRepairs.cancel(store, actor, message), failed(1))
+    assert.strictEqual(yield* MessageRepairs.retryAll(store, {}), 0)
+    yield* Effect.andThen(drained, failed(1))
+    assert.deepStrictEqual(rung, [])
+    yield* Effect.andThen(MessageRepairs.retry(store, message), failed(0))
   }))
 
 test("a repeating timer that is set again keeps its time, also if it is due, unless it has changed or was cancelled", () =>

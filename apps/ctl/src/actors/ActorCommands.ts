@@ -123,7 +123,7 @@ const retry = Command.make(
 ).pipe(
   help(
     "Run paused or failed messages again",
-    "A paused one keeps its place. A failed one runs after the messages that wait in its inbox. With --type or --all, it prints their number."
+    "A paused one keeps its place. A failed one runs after the messages that wait in its inbox. With --type or --all, it leaves out cancelled messages, and prints the number of the others."
   )
 )
 

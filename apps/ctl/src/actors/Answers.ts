@@ -81,7 +81,12 @@ export const inbox = paged<Views.Message>("messages", {
 export const timers = paged<Views.Message>("timers", {
   ...ofMessage,
   due: ({ dueMillis }) => Cells.time(dueMillis),
-  payload
+  payload,
+  timer: ({ timer = "" }) => Cells.text(timer),
+  repeats: ({ cron, everyMillis, timeZone }) =>
+    Cells.text(
+      cron !== undefined ? `${cron} ${timeZone}` : everyMillis !== undefined ? `every ${everyMillis / 1000}s` : ""
+    )
 })
 
 export const failed = (page: Page<Views.Failed>): Shown => ({ ...ofFailed(page), notes: Notes.ofFailed(page.items) })

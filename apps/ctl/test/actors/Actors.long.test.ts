@@ -221,6 +221,14 @@ it.effect("blocked messages are listed, and failed ones are retried together", (
     yield* messages("failed", 0)
   })))
 
+it.effect("the timers of one actor come in the order of their times", () =>
+  inVirtualTime(Effect.gen(function*() {
+    const { dkvctl, run } = yield* setUp
+    yield* run(Effect.forEach([3, 1, 2], (by) => Counter.send("ann").Add({ by }, { delay: by * 60_000 })))
+    const { text } = yield* dkvctl("actors", "timers", type, "ann", "-w", "table")
+    assert.match(text, /timer[ |]+repeats.*"by":1.*"by":2.*"by":3/is)
+  })))
+
 it.effect("a cancelled timer does not fire, and the next one does", () =>
   inVirtualTime(Effect.gen(function*() {
     const { exitCode, messages, run } = yield* setUp

@@ -37,7 +37,7 @@ export const firstWaiting = Effect.fnUntraced(
   }
 )
 
-/** The earliest first. With a type they are in the order of their actors, because the keys of timers have only times. */
+/** The earliest first. The keys of timers have only times. So with a type they come by actor, and only each page is sorted by time. */
 export const timers = Effect.fnUntraced(function*(
   store: Store,
   filter: AdminKeys.Filter,
@@ -54,7 +54,10 @@ export const timers = Effect.fnUntraced(function*(
     if (record?.deliverAt === undefined) return undefined
     return yield* viewAt(store, layout.timer(Records.nameOf(record), record.deliverAt))
   })
-  return yield* Pages.list(Pages.range(store, AdminKeys.requests(layout) + AdminKeys.startOf(filter)), paging, timerOf)
+  const requests = Pages.range(store, AdminKeys.requests(layout) + AdminKeys.startOf(filter))
+  const page = yield* Pages.list(requests, paging, timerOf)
+  const byActor = [...Map.groupBy(page.items, ({ id }) => id).values()]
+  return { ...page, items: byActor.flatMap((own) => own.sort((one, other) => one.dueMillis! - other.dueMillis!)) }
 })
 
 /** The messages that have ended with an error, the newest first. */

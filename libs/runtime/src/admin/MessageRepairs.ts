@@ -32,7 +32,10 @@ const retryFailed = Effect.fnUntraced(function*(store: Store, message: string): 
   yield* store.client.compareAndDelete(listing, revision)
 })
 
-/** The same for all paused and failed messages of these actors. Those of one actor keep their order. Returns their number. */
+/**
+ * The same for all paused and failed messages of these actors, except those that an operator has cancelled. Those of one actor keep
+ * their order. Returns their number.
+ */
 export const retryAll = (store: Store, filter: AdminKeys.Filter): Effect.Effect<number, Failure> => {
   if (filter.entityType === undefined && filter.entityId !== undefined) {
     return Effect.fail(AdminError.of("Invalid", "an id needs its type"))
@@ -40,7 +43,9 @@ export const retryAll = (store: Store, filter: AdminKeys.Filter): Effect.Effect<
   const retryListed = Effect.fnUntraced(function*(finished: Client.KeyValue) {
     const replies = yield* Pages.read(store, store.layout.prefix + Records.decode<Records.Finished>(finished).keys[0])
     if (replies?.modRevision !== finished.modRevision) return 0
-    const retried = Effect.as(retryFailed(store, Records.decode<Records.Replies>(replies).requestId), 1)
+    const stored = Records.decode<Records.Replies>(replies)
+    if (isCancelled(stored)) return 0
+    const retried = Effect.as(retryFailed(store, stored.requestId), 1)
     return yield* Effect.catchIf(retried, ({ reason }) => reason === "NotFound", () => Effect.succeed(0))
   })
   const actorOf = (finished: Client.KeyValue): string =>
@@ -64,6 +69,14 @@ export const retryAll = (store: Store, filter: AdminKeys.Filter): Effect.Effect<
   )
 }
 
+/** A runner writes the same text when it cancels the handler of a timer. 0.3.0 has no other mark. */
+const cancelled = "an operator has cancelled the message"
+
+const isCancelled = (replies: Records.Replies): boolean => {
+  const reply = Records.exitOf(replies)
+  return reply !== undefined && Object(defectOf(reply.exit)?.defect).message === cancelled
+}
+
 /** A message that has ended with a defect: its final reply, and the key and the revision of its listing. */
 export const findFailed = Effect.fnUntraced(function*(store: Store, message: string) {
   yield* checkId(message)
@@ -76,7 +89,7 @@ export const findFailed = Effect.fnUntraced(function*(store: Store, message: str
 })
 
 /**
- * Ends a message or a timer with a defect, so it is a failed message that can be retried. Its caller gets an answer. Its handler is
+ * Ends a message or a timer with a defect, so it is a failed message that only a retry by its id runs again. Its caller gets an answer. Its handler is
  * interrupted, and its transaction does not commit.
  */
 export const cancel = Effect.fnUntraced(function*(
@@ -90,7 +103,7 @@ export const cancel = Effect.fnUntraced(function*(
   if (record === undefined) {
     return yield* AdminError.of("NotFound", `${entity.entityType} "${entity.entityId}" has no message ${message}`)
   }
-  if (!(yield* end(store, record, "an operator has cancelled the message"))) {
+  if (!(yield* end(store, record, cancelled))) {
     return yield* AdminError.of("Refused", `the message ${message} has finished already, so it cannot be cancelled`)
   }
 })

@@ -46,6 +46,12 @@ export interface Message {
   readonly payload: unknown
   readonly sentMillis: number
   readonly dueMillis?: number
+  /** The name of its timer. That repeats if it has `everyMillis` or `cron`. */
+  readonly timer?: string
+  readonly everyMillis?: number
+  readonly cron?: string
+  /** That of `cron`. */
+  readonly timeZone?: string
 }
 
 export interface Failed extends Message {
@@ -119,7 +125,7 @@ export type Stuck = Records.Notice
 
 export const messageOf = ({ deliverAt, envelope }: Records.Request): Message => {
   const { address, requestId } = envelope
-  const { input, name } = Calls.of(envelope)
+  const { input, name, timer } = Calls.of(envelope)
   return {
     type: address.entityType,
     id: address.entityId,
@@ -127,7 +133,10 @@ export const messageOf = ({ deliverAt, envelope }: Records.Request): Message => 
     name,
     payload: input,
     sentMillis: millisOf(requestId),
-    ...deliverAt !== undefined && { dueMillis: deliverAt }
+    ...deliverAt !== undefined && { dueMillis: deliverAt },
+    ...timer && { timer: timer.name },
+    ...timer?.everyMillis !== undefined && { everyMillis: timer.everyMillis },
+    ...timer?.cron && { cron: timer.cron[0], timeZone: timer.cron[1] }
   }
 }
 
