@@ -4,16 +4,17 @@ import { Predicate } from "effect"
 import * as Limits from "../Limits.ts"
 import * as Cells from "./Cells.ts"
 
-/** The stack of the run comes first, and then those of its newest steps. */
-export const ofRun = ({ earlierRounds = [], stack, steps }: RunQueries.Details): Array<string> => {
+/** The remedy is the last line. The stack of the run comes first, and then those of its newest steps. */
+export const ofRun = ({ earlierRounds = [], remedy, stack, steps }: RunQueries.Details): Array<string> => {
   const ofSteps = (all: ReadonlyArray<Views.Step>, where = ""): Array<Thrown> =>
     all.map(({ kind, name, stack }) => ({ title: `the ${kind} ${name}${where}`, stack })).reverse()
   const own = ofSteps(steps)
-  return stacks([
+  const thrown = stacks([
     own.find((step) => step.stack === stack) ?? { title: "the run", stack },
     ...own,
     ...earlierRounds.flatMap(({ number, steps }) => ofSteps(steps, ` of round ${number}`))
   ])
+  return remedy === undefined ? thrown : [...thrown, "", Cells.text(remedy)]
 }
 
 export const ofFailed = (messages: ReadonlyArray<Views.Failed>): Array<string> =>

@@ -141,7 +141,7 @@ const plain = <Action extends "resume" | "kill" | "purge">(action: Action) =>
 
 const resume = plain("resume").pipe(help(
   "Let a suspended, paused or blocked run try again",
-  "Finished steps keep their results. Exit code 1 if it has another status."
+  "Finished steps keep their results. A step that waits for its next attempt makes it now. A run that has failed from a bug goes on too. Exit code 1 for any other run."
 ))
 
 const mode = Flag.Literals("mode", ["throw", "undo"]).pipe(
@@ -162,7 +162,7 @@ const interrupt = Command.make(
 
 const kill = plain("kill").pipe(help(
   "End a run without undoing its steps",
-  "It also ends a blocked run. Its children are interrupted. Exit code 1 if the run has finished."
+  "It also ends a blocked run. Its children are interrupted, unless --all kills them too. Exit code 1 if the run has finished."
 ))
 
 const purge = plain("purge").pipe(help(

@@ -243,3 +243,13 @@ it.live("a command that could reach more runs than were meant is refused", () =>
       assert.strictEqual(exitCode, 2, line)
     }
   }).pipe(Effect.provide(world)))
+
+it.live("show ends with the remedy for a blocked run", () =>
+  Effect.gen(function*() {
+    const { dkvctl, exitCode, reaches, start } = yield* setUp
+    yield* Effect.andThen(start("ask"), reaches("Order", "ask", ({ status }) => status === "suspended"))
+    assert.strictEqual(yield* exitCode("workflows", "signal", "Order", "ask", "Approved", "7"), 0)
+    yield* reaches("Order", "ask", ({ status }) => status === "blocked")
+    const { error, text } = yield* dkvctl("workflows", "show", "Order", "ask", "-w", "table")
+    assert.include(text + error, "To drop a wrong event, restart from its wait.")
+  }).pipe(Effect.provide(world)))

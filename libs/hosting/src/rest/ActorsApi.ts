@@ -56,7 +56,11 @@ const Message = Struct({
   name: String,
   payload: Unknown,
   sentMillis: Finite,
-  dueMillis: optionalKey(Finite)
+  dueMillis: optionalKey(Finite),
+  timer: optional(String, "The name of its timer. That repeats if it has everyMillis or cron"),
+  everyMillis: optionalKey(Finite),
+  cron: optionalKey(String),
+  timeZone: optionalKey(String)
 }).annotate({ identifier: "ActorMessage" })
 
 const Stuck = Struct({
@@ -148,11 +152,22 @@ const runs = {
     "With true, only runs with a step that has failed at least three times, and is still tried"
   ),
   since: optional(String, "Runs started since then: an age such as 1h, or a date such as 2026-03-01T14:30Z"),
-  until: optional(String, "Runs started before then")
+  until: optional(String, "Runs started before then"),
+  statuses: optional(List(Status), "Runs that have one of these"),
+  ids: optional(List(Text), "Runs that have one of these execution ids")
 }
 
-const Repaired = Struct({ runs: Int, refused: Int, reason: optional(String, "That of the first refusal") })
-  .annotate({ identifier: "RepairedRuns" })
+const slice = {
+  limit: optional(Int, "Act on only one page of so many runs. All pages need the same filter, with until"),
+  after: paging.after
+}
+
+const Repaired = Struct({
+  runs: Int,
+  refused: Int,
+  reason: optional(String, "That of the first refusal"),
+  next: optional(String, "With a limit: there may be more runs")
+}).annotate({ identifier: "RepairedRuns" })
 
 /** The endpoints of an action: for one run, and for all runs of a filter. */
 const action = <const Name extends string, const Fields extends Schema.Struct.Fields>(
@@ -168,13 +183,13 @@ const action = <const Name extends string, const Fields extends Schema.Struct.Fi
       error
     }).annotateMerge(about(summary, description)),
     HttpApiEndpoint.post(`${name}All`, `/actors/workflow/${name}-all`, {
-      payload: Struct({ ...runs, ...fields }).annotate(examples({ status: "blocked" })),
+      payload: Struct({ ...runs, ...slice, ...fields }).annotate(examples({ status: "blocked" })),
       success: Repaired,
       error
     }).annotateMerge(
       about(
         `Apply ${name} to all runs of a filter`,
-        "It needs a name, a status, a label, waitsFor or failing. A restart needs the status."
+        "It needs a name, a status, a label, waitsFor, failing or ids. A restart needs the status."
       )
     )
   ] as const
@@ -268,7 +283,7 @@ export const group = HttpApiGroup.make("actors").add(
     payload: Struct({ prefix, type, id: filtered.id }).annotate({ examples: [{ type: "Account" }] }),
     success: Struct({ messages: Int }),
     error
-  }).annotateMerge(about("Run all paused and failed messages of these actors again")),
+  }).annotateMerge(about("Run all paused and failed messages of these actors again", "Cancelled ones are left out.")),
   HttpApiEndpoint.get("blocked", "/actors/blocked", { query: filtered, success: pageOf(Stuck), error })
     .annotateMerge(about("List the messages that hold their inboxes: paused and blocked ones")),
   HttpApiEndpoint.get("slow", "/actors/slow", { query: filtered, success: pageOf(Stuck), error })
@@ -305,6 +320,9 @@ export const group = HttpApiGroup.make("actors").add(
       steps: List(Step),
       hasMoreSteps: Boolean,
       hasUndone: Boolean,
+      isResumable: Boolean,
+      isStopping: Boolean.annotate({ description: "It has an interrupt, and has not ended yet" }),
+      remedy: optional(String, "What an operator can do, if it is paused or blocked, or has failed from a bug"),
       waits: List(Step),
       parents: Relatives,
       children: Relatives,
@@ -373,7 +391,10 @@ export const group = HttpApiGroup.make("actors").add(
     },
     { event: "Approved" }
   ),
-  ...action("resume", ["Let a suspended, paused or blocked run try again", "Finished steps keep their results."], {}),
+  ...action("resume", [
+    "Let a suspended, paused or blocked run try again",
+    "Finished steps keep their results. A step that waits for its next attempt makes it now."
+  ], {}),
   ...action("restart", ["Do the steps of a run again", "They are not undone first, so they take effect again."], {
     from: optional(Text, "The first step that runs again. By default all do")
   }),

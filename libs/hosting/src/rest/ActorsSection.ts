@@ -78,12 +78,15 @@ export const make = (gateways: Gateways.Gateways["Service"]): RestSection.Sectio
         Effect.flatMap(EventChecks.checked(store, run, action), (checked) => RunRepairs.one(store, run, checked))
     )
 
-  const many = (request: Posted<RunQueries.TextFilter>, action: RunRepairs.Action) =>
+  const many = (request: Posted<RunQueries.TextFilter & Paging>, action: RunRepairs.Action) =>
     withFilter(
       request,
       request.payload,
       (store, filter) =>
-        Effect.flatMap(EventChecks.checked(store, filter, action), (checked) => RunRepairs.many(store, filter, checked))
+        Effect.flatMap(
+          EventChecks.checked(store, filter, action),
+          (checked) => RunRepairs.many(store, filter, checked, request.payload)
+        )
     )
 
   return RestSection.make(group)({

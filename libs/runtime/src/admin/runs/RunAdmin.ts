@@ -42,6 +42,8 @@ export const repairAll = (filter: RunQueries.Filter, action: RunRepairs.Action):
 const fields: Readonly<Record<keyof (RunQueries.Filter & Paging), true>> = {
   name: true,
   status: true,
+  statuses: true,
+  ids: true,
   labels: true,
   waitsFor: true,
   failing: true,

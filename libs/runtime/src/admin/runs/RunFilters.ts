@@ -9,6 +9,10 @@ import { record } from "@dkv/shards/base/OptionChecks"
 export interface Filter {
   readonly name?: string | undefined
   readonly status?: Status | undefined
+  /** Runs that have one of these. A run that changes from one to another is still listed once. */
+  readonly statuses?: ReadonlyArray<Status> | undefined
+  /** Runs that have one of these execution ids. The other fields decide how many runs are read to find them. */
+  readonly ids?: ReadonlyArray<string> | undefined
   /** Runs that have all these labels. */
   readonly labels?: Readonly<Record<string, string | number | boolean>> | undefined
   /** Runs that wait for the limit with this key. */
@@ -22,7 +26,7 @@ export interface Filter {
 }
 
 /** A filter whose times are strings: an age such as `1h`, or a date of ISO 8601. A date without a zone is in UTC, as in the lists. */
-export interface TextFilter extends Pick<Filter, "name" | "status" | "waitsFor" | "failing"> {
+export interface TextFilter extends Pick<Filter, "name" | "status" | "statuses" | "ids" | "waitsFor" | "failing"> {
   /** Each is `NAME=VALUE`. */
   readonly label?: ReadonlyArray<string> | undefined
   readonly since?: string | undefined
@@ -31,7 +35,7 @@ export interface TextFilter extends Pick<Filter, "name" | "status" | "waitsFor" 
 
 export const filterOf = Effect.fnUntraced(
   function*(
-    { failing, label = [], name, since, status, until, waitsFor }: TextFilter
+    { failing, ids, label = [], name, since, status, statuses, until, waitsFor }: TextFilter
   ): Effect.fn.Return<Filter, AdminError> {
     const labels = Object.fromEntries(label.map((text) => [text.split("=", 1)[0]!, text.slice(text.indexOf("=") + 1)]))
     if (label.some((text) => !text.includes("=")) || Object.keys(labels).length < label.length) {
@@ -40,6 +44,8 @@ export const filterOf = Effect.fnUntraced(
     return {
       name,
       status,
+      statuses,
+      ids,
       labels,
       waitsFor,
       failing,
@@ -51,7 +57,7 @@ export const filterOf = Effect.fnUntraced(
 
 /** A program without types can give anything, and must not get an empty list for it. */
 export const check = (
-  { failing = false, labels = {}, sinceMillis = 0, status, untilMillis = 0 }: Filter
+  { failing = false, ids = [], labels = {}, sinceMillis = 0, status, statuses: several = [], untilMillis = 0 }: Filter
 ): Effect.Effect<void, AdminError> => {
   const given = Result.try(() => Labels.editsOf({}, record("labels", labels)))
   if (Result.isFailure(given)) return invalid((given.failure as Error).message)
@@ -63,13 +69,16 @@ export const check = (
     return invalid(`the label ${empty} of the filter has no value: give one, or leave the label out`)
   }
   if (typeof failing !== "boolean") return invalid("failing must be true or false")
-  if (status !== undefined && !statuses.includes(status)) {
-    return invalid(`${status} is no status: give one of ${statuses.join(", ")}`)
-  }
+  if (!Array.isArray(several) || !Array.isArray(ids)) return invalid("statuses and ids must be lists")
+  const wrong = [status, ...several].find((one) => one !== undefined && !statuses.includes(one))
+  if (wrong !== undefined) return invalid(`${wrong} is no status: give one of ${statuses.join(", ")}`)
   return Number.isNaN(Number(sinceMillis)) || Number.isNaN(Number(untilMillis))
     ? invalid("sinceMillis and untilMillis must be milliseconds since 1970")
     : Effect.void
 }
+
+export const hasStatus = (filter: Filter, status: Status): boolean =>
+  status === (filter.status ?? status) && filter.statuses?.includes(status) !== false
 
 export const labelsOf = ({ failing, labels = {}, waitsFor }: Filter): Array<readonly [name: string, value: string]> =>
   Object.entries({

@@ -8,7 +8,7 @@ import type { Store } from "@dkv/shards/storage/Store"
 import * as Failing from "@dkv/workflows/journal/Failing"
 import { type Status, statuses } from "@dkv/workflows/journal/Format"
 import * as Pages from "../Pages.ts"
-import { type Filter, labelsOf } from "./RunFilters.ts"
+import { type Filter, hasStatus, labelsOf } from "./RunFilters.ts"
 
 export interface Group {
   readonly status: Status
@@ -30,7 +30,7 @@ export const groupsOf = (store: Store, filter: Filter): Effect.Effect<Array<Grou
       folder: `${status}/${type}/`
     }))
   })
-  const wanted = (filter.failing === true ? Failing.statuses : statuses).filter((one) => one === (filter.status ?? one))
+  const wanted = (filter.failing === true ? Failing.statuses : statuses).filter((one) => hasStatus(filter, one))
   return Effect.map(
     Effect.forEach(wanted, ofStatus, { concurrency: "unbounded" }),
     (all) => all.flat()

@@ -18,10 +18,11 @@ import * as RunRequests from "@dkv/workflows/journal/RunRequests"
 import { AdminError } from "../AdminError.ts"
 import type { Failure } from "../Application.ts"
 import * as Pages from "../Pages.ts"
-import { check, type Filter, labelsOf } from "./RunFilters.ts"
+import { check, type Filter, hasStatus, labelsOf } from "./RunFilters.ts"
 import { earlierRoundOf, progressOf, roundOf, stackField, stackOf, stepOf, valueOf, viewOf } from "./RunViews.ts"
 import type { EarlierRound, Status, Step, Workflow } from "../Views.ts"
 import { type Kept, keptIn } from "@dkv/shards/streams/Format"
+import * as Remedies from "./Remedies.ts"
 import * as RunLists from "./RunLists.ts"
 import * as ConsistentReads from "../ConsistentReads.ts"
 import * as Layout1Sleeps from "@dkv/workflows/journal/Layout1Sleeps"
@@ -61,6 +62,12 @@ export interface Details extends Workflow {
   readonly hasMoreSteps: boolean
   /** It has undone steps, so it restarts only from the beginning. */
   readonly hasUndone: boolean
+  /** A resume is accepted. That holds also for a run that has failed from a bug, or has a step in its backoff. */
+  readonly isResumable: boolean
+  /** It has an interrupt, and has not ended yet. */
+  readonly isStopping: boolean
+  /** What an operator can do, if it is paused or blocked, or has failed from a bug. */
+  readonly remedy?: string
   /** The steps that it waits for. */
   readonly waits: ReadonlyArray<Step>
   readonly parents: ReadonlyArray<Relative>
@@ -144,19 +151,25 @@ export const show = Effect.fnUntraced(function*(store: Store, which: Execution):
     stoppedMillis: Format.timeOf(requestId),
     ...progressOf(exit)
   }))
+  const stop = journal.events.get(Format.control.interrupt) ?? journal.events.get(Format.control.kill)
+  const cutAt = stop === undefined ? view.stoppedMillis : Format.timeOf(stop.requestId)
   const steps = [
-    ...entries.filter((entry) => !Format.isMemo(entry)).map((entry) => stepOf(entry, isOpen(entry))),
+    ...entries.filter((entry) => !Format.isMemo(entry)).map((entry) => stepOf(entry, isOpen(entry), cutAt)),
     ...events,
     ...(yield* Layout1Sleeps.list(store, journal)).map((entry) => stepOf(entry, true))
   ].sort((one, other) => one.startedMillis - other.startedMillis)
   const { address } = journal.start!.envelope
   const rounds = journal.head?.generation === undefined ? [] : yield* Rounds.read(store, address)
+  const remedy = Remedies.of(journal)
   return {
     ...view,
     ...stackField(stackOf(journal, view.status)),
     steps: steps.slice(-Limits.listMax),
     hasMoreSteps: steps.length > Limits.listMax,
     hasUndone: journal.hasUndone,
+    isResumable: Remedies.isResumable(journal),
+    isStopping: journal.isInterrupted && journal.result?._tag !== "Complete",
+    ...remedy !== undefined && { remedy },
     ...journal.unread.size > 0 && {
       unread: {
         count: journal.unread.size,
@@ -240,16 +253,18 @@ const notFound = ({ by, id, name }: Lookup): AdminError =>
       : `there is no workflow ${name} "${id}": give its key, or an execution id from the list`
   )
 
-const select = (
+/** A run, if it is in the filter. */
+export const select = (
   store: Store,
   filter: Filter,
   entity: Entity
 ): Effect.Effect<Workflow | undefined, ClientError> =>
   Effect.map(RunRequests.find(store, entity), (found) => {
-    const { name, sinceMillis = -Infinity, status, untilMillis = Infinity } = filter
+    const { ids, name, sinceMillis = -Infinity, untilMillis = Infinity } = filter
     const view = found && viewOf(found)
     const isWanted = view !== undefined && view.name === (name ?? view.name) &&
-      view.status === (status ?? view.status) && (filter.failing !== true || view.failing !== undefined) &&
+      hasStatus(filter, view.status) && ids?.includes(view.id) !== false &&
+      (filter.failing !== true || view.failing !== undefined) &&
       view.startedMillis >= sinceMillis && view.startedMillis < untilMillis &&
       labelsOf(filter).every(([name, value]) => found!.head?.labels?.values[name] === value)
     return isWanted ? view : undefined

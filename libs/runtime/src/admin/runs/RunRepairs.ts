@@ -1,6 +1,6 @@
 /** What an operator does with a run. Each action is stored, and the owner of the run carries it out. None waits for that. */
 import { Transaction } from "@dkv/client"
-import { Clock, Effect, Option, Stream } from "effect"
+import { Clock, Effect } from "effect"
 import { Snowflake } from "effect/cluster"
 import * as Limits from "@dkv/shards/base/Limits"
 import * as StoredRequests from "@dkv/shards/storage/StoredRequests"
@@ -13,10 +13,14 @@ import * as OpenSteps from "@dkv/workflows/journal/OpenSteps"
 import * as Removal from "@dkv/workflows/journal/Removal"
 import * as RunRequests from "@dkv/workflows/journal/RunRequests"
 import { AdminError } from "../AdminError.ts"
-import { change, type Failure } from "../Application.ts"
+import { attempt, change, type Failure } from "../Application.ts"
 import { type Execution, type Lookup, type Filter, find, list, load } from "./RunQueries.ts"
 import * as AdminKeys from "../AdminKeys.ts"
 import * as EventQueue from "@dkv/workflows/journal/EventQueue"
+import type { Paging } from "../Pages.ts"
+import type { Workflow } from "../Views.ts"
+import * as Kills from "./Kills.ts"
+import * as Remedies from "./Remedies.ts"
 import { labelsOf } from "./RunFilters.ts"
 import { withRank } from "@dkv/shards/storage/space/Overdraft"
 import { ranks } from "@dkv/shards/storage/space/Thresholds"
@@ -43,6 +47,8 @@ export interface Repaired {
   /** Those for which the action was refused, and the reason for the first. */
   readonly refused: number
   readonly reason?: string
+  /** With a `limit`: the `after` of the next page, if there may be more. */
+  readonly next?: string
 }
 
 /** A store, and unique ids if the process has them. */
@@ -53,38 +59,29 @@ export const one = (operator: Operator, which: Lookup, action: Action): Effect.E
     ? purge(operator, which)
     : withIds(operator, (nextId) => apply(operator, nextId, which, action, true))
 
-/** Applies an action to all runs of a filter that have started before now. */
-export const many = (operator: Operator, filter: Filter, action: Action): Effect.Effect<Repaired, Failure> => {
-  const all = Effect.fnUntraced(function*(repair: (which: Execution) => Effect.Effect<void, Failure>) {
+/**
+ * Applies an action to all runs of a filter that have started before now, once to each. With a `limit`, it takes only one page of
+ * them. All pages need the same filter, with `untilMillis`.
+ */
+export const many = (
+  operator: Operator,
+  filter: Filter,
+  action: Action,
+  paging: Paging = {}
+): Effect.Effect<Repaired, Failure> => {
+  const all = Effect.fnUntraced(function*(repair: Repair) {
     const untilMillis = filter.untilMillis ?? (yield* Clock.currentTimeMillis) + Limits.tickMillis
-    const runs = Stream.paginate(
-      undefined as string | undefined,
-      (after) =>
-        Effect.map(
-          list(operator, { ...filter, untilMillis }, { after, limit: Limits.batchMax }),
-          ({ items, next }) => [items, Option.fromUndefinedOr(next)] as const
-        )
-    )
-    const reasons = Stream.mapEffect(
-      runs,
-      (run) =>
-        Effect.catch(
-          Effect.as(repair(run), undefined),
-          (error) =>
-            error instanceof AdminError && error.reason !== "Invalid"
-              ? Effect.succeed(error.message)
-              : Effect.fail(error)
-        ),
-      { concurrency: Limits.batchMax }
-    )
-    return yield* Stream.runFold(
-      reasons,
-      (): Repaired => ({ runs: 0, refused: 0 }),
-      (sum, reason) =>
-        reason === undefined ? { ...sum, runs: sum.runs + 1 } : { reason, ...sum, refused: sum.refused + 1 }
-    )
+    const bounded = { ...filter, untilMillis }
+    let sum = none
+    for (let { after } = paging;;) {
+      const { items, next } = yield* list(operator, bounded, { after, limit: paging.limit ?? Limits.batchMax })
+      sum = sumOf(sum, yield* repair(items, bounded))
+      if (next === undefined) return sum
+      if (paging.limit !== undefined) return { ...sum, next }
+      after = next
+    }
   })
-  if (filter.name === undefined && filter.status === undefined && labelsOf(filter).length === 0) {
+  if (filter.name === undefined && (filter.status ?? filter.ids) === undefined && labelsOf(filter).length === 0) {
     return Effect.fail(
       AdminError.of("Invalid", "an action on many runs needs the name of a workflow, or a status, a label or a limit")
     )
@@ -95,9 +92,46 @@ export const many = (operator: Operator, filter: Filter, action: Action): Effect
     )
   }
   // A purge needs no ids, so it also works while an alarm stops all puts.
-  return action.action === "purge"
-    ? all((which) => purge(operator, which))
-    : withIds(operator, (nextId) => all((which) => apply(operator, nextId, which, action, filter.status === "failed")))
+  if (action.action === "purge") return all((runs) => each(runs, (which) => purge(operator, which)))
+  return withIds(operator, (nextId) => {
+    const singly = (runs: ReadonlyArray<Workflow>) =>
+      each(runs, (which) => apply(operator, nextId, which, action, filter.status === "failed"))
+    if (action.action !== "kill") return all(singly)
+    const killed = new Set<string>()
+    return all(Effect.fnUntraced(function*(runs, bounded) {
+      const refusals = yield* singly(runs.filter((run) => !Kills.isOpen(run) && !killed.has(run.id)))
+      const ids = yield* Kills.withRelatives(operator, nextId, bounded, runs.filter(Kills.isOpen))
+      for (const id of ids) killed.add(id)
+      return sumOf(refusals, { runs: ids.length, refused: 0 })
+    }))
+  })
+}
+
+/** Acts on one page of the runs of a filter. */
+type Repair = (runs: ReadonlyArray<Workflow>, filter: Filter) => Effect.Effect<Repaired, Failure>
+
+const none: Repaired = { runs: 0, refused: 0 }
+
+const sumOf = (first: Repaired, second: Repaired): Repaired => ({
+  ...second,
+  ...first,
+  runs: first.runs + second.runs,
+  refused: first.refused + second.refused
+})
+
+const each = (
+  runs: ReadonlyArray<Execution>,
+  repair: (which: Execution) => Effect.Effect<void, Failure>
+): Effect.Effect<Repaired, Failure> => {
+  const counted = (run: Execution): Effect.Effect<Repaired, Failure> =>
+    Effect.catch(
+      Effect.as(repair(run), { runs: 1, refused: 0 }),
+      (error) =>
+        error instanceof AdminError && error.reason !== "Invalid"
+          ? Effect.succeed({ runs: 0, refused: 1, reason: error.message })
+          : Effect.fail(error)
+    )
+  return Effect.map(Effect.forEach(runs, counted, { concurrency: Limits.batchMax }), (all) => all.reduce(sumOf, none))
 }
 
 /** The id of a request must be unique, so a process without one takes a machine id as any caller does. */
@@ -156,7 +190,7 @@ const apply = Effect.fnUntraced(
       }
     })
     if (action.action === "resume" && status === "failed" && mayRevive) {
-      const why = whyNoResume(yield* load(store, which))
+      const why = Remedies.whyNoResume(yield* load(store, which))
       return yield* why === undefined
         ? restart({ from: Format.afterAllSteps, isBeforeUndoing: true })
         : refused(which, why)
@@ -179,11 +213,18 @@ const apply = Effect.fnUntraced(
       }
       case "kill":
         return void (yield* send(Format.control.kill))
-      case "resume":
-        if (status === "running") {
+      case "resume": {
+        const hasBackoff = Remedies.hasBackoff(yield* load(store, which))
+        if (status === "running" && !hasBackoff) {
           return yield* refused(which, "is running: only a suspended, paused or blocked one can be resumed")
         }
-        return void (yield* change(store, (commits) => RunRequests.resume({ store, commits, nextId }, address)))
+        yield* change(store, (commits) => RunRequests.resume({ store, commits, nextId }, address))
+        if (!hasBackoff) return
+        return void (yield* attempt(
+          store,
+          (changes) => RunRequests.wake(store.layout, changes, nextId(), address, Format.retryTopic)
+        ))
+      }
       case "signal": {
         const bytesMax = Limits.recordBytesMax - 2 * Limits.messageOverheadBytes
         if (Buffer.byteLength(JSON.stringify(action) + action.event) > bytesMax) {
@@ -257,22 +298,6 @@ const apply = Effect.fnUntraced(
     }
   }
 )
-
-/** A run that has died of a bug can go on behind its recorded steps. */
-const whyNoResume = ({ events, hasUndone, inOrder, isInterrupted, result }: Journal): string | undefined => {
-  const hasDied = result?._tag === "Complete" && result.exit._tag === "Failure" &&
-    result.exit.cause.some(({ _tag }) => _tag === "Die")
-  if (!hasDied || isInterrupted || events.has(Format.control.kill)) return "has finished already"
-  if (hasUndone) return "has finished already, and has undone its steps: restart it from the beginning"
-  const cut = inOrder.find(({ child, exit, isHeld, isLate, position }) =>
-    child !== undefined && ((isHeld ?? isLate) === true || position === undefined) && exit?._tag === "Failure" &&
-    exit.cause.some(({ _tag }) => _tag === "Interrupt")
-  )
-  return cut &&
-    `has finished already, and has interrupted its child ${
-      cut.child!.workflowName
-    }: restart that, and then this run from "${cut.name}"`
-}
 
 const repeatsIn = (journal: Journal, given: string): boolean =>
   journal.unread.first(given) !== undefined ||

@@ -61,14 +61,19 @@ export const earlierRoundOf = (
   ...isAbridged && { isAbridged }
 })
 
+/** `cutAt` is when the run has stopped. A step without a result has ended then, unless the body had dropped it before. */
 export const stepOf = (
-  { attempts, dueAt, endedAt, event, exit, kind, name, isStopped, startedAt, taken, ticket, waitsFor }: Format.Entry,
-  isOpen: boolean
+  { attempts, dueAt, endedAt, event, exit, kind, name, isDropped, isStopped, startedAt, taken, ticket, waitsFor }:
+    Format.Entry,
+  isOpen: boolean,
+  cutAt?: number
 ): Step => ({
   kind,
   name,
   startedMillis: startedAt,
   ...dueAt !== undefined && { dueMillis: dueAt },
+  ...!isOpen && exit === undefined && !isDropped && cutAt !== undefined &&
+    { stoppedMillis: Math.max(startedAt, cutAt) },
   ...endedAt !== undefined && { stoppedMillis: endedAt },
   ...attempts?.error !== undefined && { failedAttempts: attempts.count, lastFailure: attempts.error },
   ...stackField(exit?._tag === "Failure" ? Exits.stackOf(exit.cause) : attempts?.stack),
