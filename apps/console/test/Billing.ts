@@ -2,6 +2,7 @@
 // @effect-diagnostics asyncFunction:off
 import { actor, type Application, event, serve, workflow } from "@dkv/hosting/promise"
 import { setTimeout } from "node:timers/promises"
+import { Box, Pallet, Patrol, Sale, Shelf } from "./Warehouse.ts"
 
 interface Invoice {
   readonly lines?: ReadonlyArray<number>
@@ -53,8 +54,9 @@ const Ledger = actor("Ledger", {
 export const open = (dataDirectory: string, [port, runnerPort]: ReadonlyArray<number>): Promise<Application> => {
   const ignore = (): void => {}
   return serve({
-    actors: [Ledger],
-    workflows: [Bill, Chat],
+    actors: [Ledger, Shelf],
+    workflows: [Bill, Chat, Patrol, Box, Pallet, Sale],
+    expose: [{ actor: Shelf, calls: ["reserve"] }],
     dataDirectory,
     port,
     address: `127.0.0.1:${runnerPort}`,

@@ -508,9 +508,12 @@ describe("the application", () => {
     await page.getByLabel("Select Order order-19").check()
     for (const name of ["Resume", "Resume 1 run", "Close"]) await press(page, name)
     await page.getByLabel("Select Order order-20").check()
+    await press(page, "Resume")
+    await page.getByRole("button", { name: "Resume 1 run" }).waitFor()
     await stage.rest("POST /v1/actors/workflow/kill", { prefix: "shop/", name: "Order", id: "order-20" })
     await eventually(() => stage.rest("GET /v1/actors/totals?prefix=shop/")).toMatchObject({ runs: { failed: 2 } })
-    for (const name of ["Resume", "Resume 1 run"]) await press(page, name)
+    await page.getByText("1 selected").waitFor({ state: "detached" })
+    await press(page, "Resume 1 run")
     await see(page, /Refused for 1 run.*order-20.*has finished already/)
 
     await go("actors?prefix=shop/&view=workflows&name=Reminder")

@@ -14,6 +14,7 @@ import { afterAll, assert, beforeAll, expect, it } from "vitest"
 import { seriousFindings } from "./Accessibility.ts"
 import * as Billing from "./Billing.ts"
 import * as Views from "./Views.ts"
+import { control, Pallet, Patrol, Sale, Shelf } from "./Warehouse.ts"
 
 const scope = Scope.makeUnsafe()
 const folder = mkdtempSync(`${tmpdir()}/dkv-console-`)
@@ -118,6 +119,7 @@ test("a run that has met a bug shows its stack, and is saved to a file that a te
   await page.goto(home)
   await follow(page, "Bill · empty/1")
   await page.getByRole("alert").filter({ hasText: "at addUpTheInvoice" }).waitFor()
+  await see(page, "Deploy a fix for this error")
   await checkLook(page, "dead-run")
   await press(page, "Save")
   await see(page, "The file has the data of your users")
@@ -151,6 +153,113 @@ test("an action on the failing runs leaves the others alone", async (page) => {
     status: "failed"
   })
   assert.strictEqual((await app.workflows.show("Bill", "sound")).status, "suspended")
+})
+
+const open = async (page: Page, address: string): Promise<void> => {
+  await page.goto(home)
+  await page.getByRole("link", { name: "Keys" }).waitFor()
+  await page.goto(`${home.split("#")[0]}#/${address}`)
+}
+
+const pressAll = async (page: Page, ...names: ReadonlyArray<string>): Promise<void> => {
+  for (const name of names) await press(page, name)
+}
+
+const poll = <A>(read: () => Promise<A>) => expect.poll(read, { timeout: 45_000 })
+const reaches = (name: string, id: string, status: string) =>
+  poll(() => app.workflows.show(name, id)).toMatchObject({ status })
+
+test("an event and an interrupt reach each run of a list once, while the runs change their status", async (page) => {
+  const ids = Array.from({ length: 110 }, (_, at) => `guard-${at}`)
+  for (const id of ids) await app.start(Patrol, { id })
+  await open(page, "workflows?name=Patrol")
+  await see(page, "110 runs in this list")
+  await press(page, "Send event")
+  await page.getByLabel("Name of the event").fill("Ping")
+  await page.getByLabel("It repeats").selectOption("yes")
+  await page.route("**/signal-all", (route) => page.waitForTimeout(1000).then(() => route.continue()))
+  await press(page, "Send an event to 110 runs")
+  await see(page, "Done for 110 runs.")
+  for (const id of ids) expect((await app.workflows.show(Patrol, id)).unread?.count, id).toBe(1)
+  await pressAll(page, "Close", "Interrupt", "Interrupt 110 runs")
+  await poll(() => app.workflows.count({ name: "Patrol" })).toEqual([{ name: "Patrol", status: "failed", count: 110 }])
+})
+
+test("Kill of a parent and its selected children undoes only the child that is not selected", async (page) => {
+  await app.start(Pallet, { id: "tea" })
+  for (const at of [1, 2, 3]) await reaches("Box", `tea-${at}`, "suspended")
+  await open(page, "workflows")
+  for (const run of ["Pallet tea", "Box tea-1", "Box tea-2"]) await page.getByLabel(`Select ${run}`).check()
+  await pressAll(page, "Kill", "Kill 3 runs")
+  await see(page, "Done for 3 runs.")
+  for (const at of [1, 2, 3]) await reaches("Box", `tea-${at}`, "failed")
+  expect(control.seen.filter((text) => text.startsWith("undo"))).toEqual(["undo tea-3"])
+  await open(page, "workflows?name=Box&id=tea-3")
+  const wait = await page.getByRole("listitem").filter({ hasText: "a month" }).innerText()
+  expect(wait).toMatch(/\b[1-9][\d.]* m?s\b/)
+})
+
+test("Resume continues a run that has failed from a bug, and ends a backoff. Find ignores spaces", async (page) => {
+  for (const id of ["bug", "outage"]) await app.start(Sale, { id })
+  await Promise.all([reaches("Sale", "bug", "failed"), reaches("Sale", "outage", "suspended")])
+  control.isFixed = true
+  for (const id of ["bug", "outage"]) {
+    await open(page, "workflows")
+    await page.getByLabel("Key of a run").fill(` ${id} `)
+    await page.keyboard.press("Enter")
+    await page.getByRole("heading", { name: `Sale · ${id}` }).waitFor()
+    await pressAll(page, "Resume", "Resume")
+    await reaches("Sale", id, "completed")
+  }
+  expect(control.seen.filter((text) => text === "pay bug")).toHaveLength(1)
+})
+
+test("a blocked run offers to skip the step that its error names, and shows that an interrupt waits", async (page) => {
+  await app.start(Sale, { id: "changed" })
+  await reaches("Sale", "changed", "suspended")
+  control.hasLabel = false
+  await app.workflows.repair(Sale, "changed", { action: "resume" })
+  await reaches("Sale", "changed", "blocked")
+  await open(page, "workflows?name=Sale&id=changed")
+  await press(page, "Skip step")
+  assert.strictEqual(await page.getByRole("dialog").getByLabel("Step", { exact: true }).inputValue(), "label")
+  await pressAll(page, "Cancel", "Interrupt", "Interrupt")
+  await see(page, "The interrupt waits for code that can replay the run")
+  await app.workflows.repair(Sale, "changed", { action: "signal", event: "Note" })
+  await press(page, "Send event")
+  await page.getByRole("dialog").getByLabel("Event", { exact: true }).selectOption("")
+  await page.getByLabel("Name of the event").fill("Note")
+  await press(page, "Send event")
+  await see(page, `If the event repeats, choose "Another one"`)
+})
+
+test("the page of an actor begins with its paused inbox, and names its timers in the order of their times", async (page) => {
+  await app.call(Shelf, "top").plan()
+  await app.send(Shelf, "top").jam()
+  await open(page, "actors?view=states&type=Shelf&id=top")
+  const banner = page.getByRole("alert").filter({ hasText: /the scanner is jammed.*retry the message/i })
+  await banner.waitFor()
+  const timers = page.locator("section", { has: page.getByRole("heading", { name: "Timers" }) })
+  expect(await timers.innerText()).toMatch(/once\s+No.*daily\s+every 1 d/s)
+  expect(await timers.innerText()).toMatch(/yearly\s+0 0 1 1 \*/)
+  await checkLook(page, "paused-inbox")
+  await page.getByTitle("Cancel the timer daily").click()
+  await see(page, "This ends the whole schedule, every 1 d")
+  await press(page, "Cancel")
+  await banner.getByRole("button", { name: "Discard" }).click()
+  await press(page, "Discard")
+  await banner.waitFor({ state: "detached" })
+})
+
+test("a form takes a date and a text that may be null, and shows an error without its tag", async (page) => {
+  await open(page, "actors?view=states&type=Shelf&id=low")
+  await press(page, "Call")
+  await page.getByLabel("note").fill("for Ann")
+  await page.getByLabel("until").fill("2026-03-01T14:30Z")
+  await press(page, "Call")
+  const error = await page.getByRole("dialog").getByRole("alert").innerText()
+  expect(error).toMatch(/sold out.*for Ann 2026-03-01T14:30:00.000Z/)
+  assert.notInclude(error, "_tag")
 })
 
 test("authorization is turned on and off behind the token", async (page) => {

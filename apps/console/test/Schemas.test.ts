@@ -40,3 +40,17 @@ it("no payload has no field, and an unknown or a recursive one ends in JSON", ()
     expect(Schemas.fieldsOf(schema)).toMatchObject([{ kind: "json" }])
   }
 })
+
+it("a list of types with null is a field of the other type, and a date is checked", () => {
+  const date = { type: "object", properties: { $date: { type: "string" } }, required: ["$date"] }
+  const own = Schemas.fieldsOf({
+    properties: { note: { type: ["string", "null"] }, at: date },
+    required: ["note", "at"]
+  })
+  const read = (at: string) => Schemas.valueOf(own, { [`["at"]`]: at })
+  expect(own.map(({ kind }) => kind)).toEqual(["text", "date"])
+  expect(read("2026-03-01T14:30Z").value).toEqual({ note: null, at: { $date: "2026-03-01T14:30:00.000Z" } })
+  for (const text of ["tomorrow", "2026-02-30", "2026-13-01", "2026-03-01 25:00"]) {
+    expect(read(text).issues).toHaveLength(1)
+  }
+})

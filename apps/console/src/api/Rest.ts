@@ -2,6 +2,7 @@
 import * as Limits from "../Limits.ts"
 import * as Bytes from "../text/Bytes.ts"
 import * as Data from "../text/Data.ts"
+import * as Remedies from "../text/Remedies.ts"
 import type { Issue } from "../text/Schemas.ts"
 import * as Session from "./Session.ts"
 import * as UserToken from "./UserToken.ts"
@@ -19,7 +20,7 @@ export class RestError extends Error {
     message: string,
     { code, issues = [] }: Partial<Pick<RestError, "code" | "issues">> = {}
   ) {
-    super(message.replace("with dkvctl role grant-permission", "on the page of users"))
+    super(Remedies.forConsole(message))
     this.code = code
     this.issues = issues
     this.status = status
@@ -122,7 +123,7 @@ const resultOf = <A>(response: Response, text: string, token: string | null, opt
   }
   // Any other answer is that of a proxy.
   throw typeof json?.message === "string"
-    ? new RestError(status, json.error === undefined ? json.message : `${json.message}: ${Data.line(json.error)}`, json)
+    ? new RestError(status, [json.message, Data.detailsOf(json.error)].filter(Boolean).join(": "), json)
     : new RestError(0, `${options.silence ?? noAnswer} (status ${status})`)
 }
 

@@ -11,6 +11,22 @@ export const messageOf = (json: unknown): string | undefined => {
   return [json, message, _tag].find((text) => typeof text === "string" && text !== "")
 }
 
+/** An error with its tag in front, such as `SoldOut {"left": 0}`, and without the mark by which dkv stores it. */
+export const ofError = (json: unknown): string => {
+  const { $error: _, _tag, ...fields } = Object(json)
+  if (typeof _tag !== "string") return indented(json)
+  return Object.keys(fields).length === 0 ? _tag : `${_tag} ${indented(fields)}`
+}
+
+/** The fields of an error that `messageOf` leaves out, if it has any. */
+export const detailsOf = (json: unknown): string | undefined => {
+  if (json === undefined || typeof json === "string") return undefined
+  if (messageOf(json) === undefined) return line(json)
+  const { $error: _1, _tag, message: _2, ...fields } = Object(json)
+  const given = Object.entries(fields).filter(([name, value]) => value !== null && !(name === "name" && value === _tag))
+  return given.map(([name, value]) => `${name} ${line(value)}`).join(", ") || undefined
+}
+
 /** The first frame of a stack without its folders, such as `at addUp (order.ts:4:38)`. */
 export const placeOf = (stack: string): string | undefined => {
   const [, before, path] = /\n +(at (?:async )?(?:[^(\n]* \()?)(.*)/.exec(stack) ?? []

@@ -19,8 +19,8 @@ interface Schema {
 
 export interface Field {
   readonly path: ReadonlyArray<string>
-  /** The text of all kinds but `text` is JSON. */
-  readonly kind: "text" | "number" | "choice" | "json"
+  /** The text of all kinds but `text` and `date` is JSON. */
+  readonly kind: "text" | "date" | "number" | "choice" | "json"
   readonly options?: ReadonlyArray<unknown> | undefined
   readonly isOptional: boolean
   readonly isNullable?: boolean
@@ -44,6 +44,10 @@ export const fieldsOf = (given: unknown): ReadonlyArray<Field> => {
     const { isNullable, ...schema } = simplified(root, given)
     const { properties = {}, required = [], type } = schema
     if (path.length === 0 && type === "null") return []
+    // An `async` program takes a date as an object with this one key.
+    if (Object.keys(properties).join() === "$date") {
+      return [{ path, kind: "date", isOptional, isNullable, hint: schema.description, example: "2026-03-01 14:30" }]
+    }
     // Only JSON can say whether an optional object is there.
     if (Object.keys(properties).length > 0 && !isOptional && !isNullable && path.length < Limits.formDepthMax) {
       return Object.entries(properties).flatMap(([name, each]) => walk(each, [...path, name], !required.includes(name)))
@@ -74,6 +78,11 @@ export const valueOf = (
     const text = texts[nameOf(field)] ?? ""
     if (text === "") return isOptional ? undefined : isNullable ? null : kind === "text" ? "" : undefined
     if (kind === "text") return text
+    if (kind === "date") {
+      const $date = dateOf(text)
+      if ($date === undefined) issues.push({ path, message: "this is not a date such as 2026-03-01 14:30" })
+      return $date && { $date }
+    }
     const fault = Json.faultOf(text)
     if (fault === undefined) return JSON.parse(text)
     issues.push({ path, message: kind === "number" ? "this is not a number" : `this is not JSON: ${fault}` })
@@ -85,6 +94,7 @@ export const valueOf = (
 /** The text of a field for a whole value. */
 export const textOf = ({ kind, path }: Field, value: unknown): string => {
   const part = path.reduce((parent, name) => Object(parent)[name], value) ?? undefined
+  if (kind === "date" && typeof Object(part).$date === "string") return Object(part).$date
   return kind === "text" && typeof part === "string" ? part : JSON.stringify(part, undefined, 2) ?? ""
 }
 
@@ -93,6 +103,14 @@ export const faultOf = ({ path: own }: Field, issues: ReadonlyArray<Issue>): str
   issues.filter(({ path }) => own.every((name, at) => name === String(path[at])))
     .map(({ message, path }) => [path.slice(own.length).join("."), message].filter(Boolean).join(": ")).join("; ") ||
   undefined
+
+/** A time without a zone is in that of the browser. */
+const dateOf = (text: string): string | undefined => {
+  const [, day, time = "00:00"] = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:.+))?$/.exec(text.trim()) ?? []
+  // `Date` takes February 30 for a day in March.
+  const isDay = day !== undefined && new Date(day).toJSON()?.startsWith(day)
+  return isDay ? new Date(`${day}T${time}`).toJSON() ?? undefined : undefined
+}
 
 const put = (parent: unknown, [name, ...rest]: ReadonlyArray<string>, value: unknown): unknown =>
   name === undefined ? value : { ...Object(parent), [name]: put(Object(parent)[name], rest, value) }
@@ -105,6 +123,10 @@ const resolved = (root: Schema, schema: Schema): Schema => ({
 /** Without null, and without the texts that Effect allows in place of a number. */
 const simplified = (root: Schema, given: Schema): Schema & { readonly isNullable: boolean } => {
   const schema = resolved(root, given)
+  if (Array.isArray(schema.type)) {
+    const types = schema.type.filter((type) => type !== "null")
+    return { ...schema, type: types.length === 1 ? types[0] : types, isNullable: types.length < schema.type.length }
+  }
   const all = (schema.anyOf ?? []).flatMap((each) => each.anyOf ?? [each]).map((each) => resolved(root, each))
   const rest = all.filter((each) =>
     each.type !== "null" && !each.enum?.every((text) => /^(NaN|-?Infinity)$/.test(String(text)))

@@ -59,7 +59,7 @@ interface InputProps {
   readonly onText: (text: string) => void
 }
 
-const kinds = { text: "text", number: "number", json: "JSON", choice: "" }
+const kinds = { text: "text", date: "date", number: "number", json: "JSON", choice: "" }
 
 const Input = ({ fault, field, label, onText, text }: InputProps): JSX.Element => {
   const id = useId()
@@ -89,7 +89,7 @@ const Input = ({ fault, field, label, onText, text }: InputProps): JSX.Element =
         </select>
       )}
       {kind === "json" && <textarea {...common} rows={field.path.length === 0 ? 6 : 2} placeholder={example} />}
-      {(kind === "text" || kind === "number") && <input type="text" {...common} placeholder={example} />}
+      {kind !== "json" && kind !== "choice" && <input type="text" {...common} placeholder={example} />}
       {(fault ?? hint) && <small id={`${id}-note`} class={fault && "fault"}>{fault ? sentence(fault) : hint}</small>}
     </div>
   )

@@ -73,7 +73,11 @@ export const Start = (
 
 /** Any JSON in a cell. A long one unfolds. */
 export const Summary = (
-  { json, title }: { readonly json: unknown; readonly title?: string | undefined }
+  { json, show = Data.indented, title }: {
+    readonly json: unknown
+    readonly title?: string | undefined
+    readonly show?: (json: unknown) => string
+  }
 ): JSX.Element => {
   const line = title === json ? title ?? "" : Data.line(json)
   return (title === undefined || title === json) && line.length <= Limits.summaryLength ?
@@ -83,7 +87,7 @@ export const Summary = (
         <summary>
           <Name text={shortened(title ?? line)} />
         </summary>
-        <Code>{title === json ? title : Data.indented(json)}</Code>
+        <Code>{title === json ? title : show(json)}</Code>
       </details>
     )
 }
@@ -97,7 +101,7 @@ export const ErrorSummary = (
   const shown: string | undefined = stack ?? (hasOwn ? own : undefined)
   return (
     <div class="fault">
-      <Summary json={hasOwn ? fields : json} title={Data.messageOf(json)} />
+      <Summary json={hasOwn ? fields : json} title={Data.messageOf(json)} show={Data.ofError} />
       {shown !== undefined && (
         <details class="trace">
           <summary>

@@ -1,5 +1,6 @@
 /** A live table of `/v1/actors`, in pages. */
 import type { JSX } from "preact"
+import { useEffect } from "preact/hooks"
 import * as Address from "../../api/Address.ts"
 import { useRest } from "../../api/Live.ts"
 import type { Query } from "../../api/Rest.ts"
@@ -25,10 +26,12 @@ interface Props<Item> extends ViewProps {
   readonly position?: string
   /** With it, the list is a card of its own, which is left out while it is empty. */
   readonly title?: string | undefined
+  /** Gets the rows of each reading. */
+  readonly onItems?: (items: ReadonlyArray<Item>) => void
 }
 
 export const Listing = <Item,>(
-  { empty, filter, list, params, position = "after", prefix, title, ...table }: Props<Item>
+  { empty, filter, list, onItems, params, position = "after", prefix, title, ...table }: Props<Item>
 ): JSX.Element | null => {
   const after = params[position]
   const live = useRest<{ readonly items: ReadonlyArray<Item>; readonly next?: string }>(
@@ -36,6 +39,7 @@ export const Listing = <Item,>(
     { prefix, ...filter, after, limit: Limits.rowsMax },
     Limits.slowPollMillis
   )
+  useEffect(() => live.reading && onItems?.(live.reading.data.items), [live.reading])
   const href = (after: string | undefined): string => Address.here({ prefix, [position]: after })
   const content = (
     <Current live={live}>

@@ -5,6 +5,7 @@ import * as Rest from "../../api/Rest.ts"
 import type { Answer } from "../../api/Types.ts"
 import * as Limits from "../../Limits.ts"
 import * as Format from "../../text/Format.ts"
+import * as Remedies from "../../text/Remedies.ts"
 import { Action } from "../../ui/Action.tsx"
 import { Current } from "../../ui/Current.tsx"
 import { Moment, Name, Notice, sentence } from "../../ui/Parts.tsx"
@@ -28,22 +29,54 @@ export type List = keyof typeof lists
 
 const workflowOf = ({ type }: Message): string | undefined => /^Workflow\/(.*)/s.exec(type)?.[1]
 
+const scheduleOf = ({ cron, everyMillis, timeZone }: Message): string | undefined =>
+  cron !== undefined
+    ? `${cron} (${timeZone})`
+    : everyMillis === undefined
+    ? undefined
+    : `every ${Format.span(everyMillis)}`
+
+const remedy = "Fix the cause and retry the message, or discard it."
+
+/** Why the inbox of one actor is paused, if it is. */
+export const PausedInbox = (actor: Readonly<Record<"prefix" | "type" | "id", string>>): JSX.Element | undefined => {
+  const { items = [] } = useRest<{ readonly items: ReadonlyArray<Message> }>("actors/blocked", actor).reading?.data ??
+    {}
+  const paused = items.find(({ status }) => status === "paused")
+  return paused && (
+    <Notice tone="bad">
+      The inbox is paused, because its message <Name text={paused.name} /> has failed: {sentence(paused.reason)}{" "}
+      Later messages wait. <strong>{remedy}</strong>
+      <div class="actions">
+        <Repairs {...paused} prefix={actor.prefix} />
+      </div>
+    </Notice>
+  )
+}
+
 export const Messages = ({ list, params, prefix }: ViewProps & { readonly list: List }): JSX.Element => {
   const { id, type } = params
   const Payload = ({ payload }: Message) =>
     payload === null ? <span class="muted">None</span> : <Summary json={payload} />
-  const cancel = (message: Message) => workflowOf(message) === undefined && <Cancel {...message} prefix={prefix} />
+  const cancel = (message: Message) =>
+    workflowOf(message) === undefined && <Cancel {...message} list={list} prefix={prefix} />
   const stuck: Columns<Message> = {
     Since: ({ sinceMillis }) => <Moment millis={sinceMillis} />,
     Reason: ({ reason, status }) =>
       status === "paused"
-        ? `${sentence(reason)} The inbox is paused. Fix the cause and retry the message, or discard it.`
-        : sentence(reason),
+        ? `${sentence(reason)} The inbox is paused. ${remedy}`
+        : sentence(Remedies.forConsole(reason)),
     Actions: (message) => message.status === "paused" ? <Repairs {...message} prefix={prefix} /> : cancel(message)
   }
   const more: Record<List, Columns<Message>> = {
     inbox: { Payload, Sent: ({ sentMillis }) => <Moment millis={sentMillis} />, Actions: cancel },
-    timers: { Payload, Due: ({ dueMillis }) => <Moment millis={dueMillis!} />, Actions: cancel },
+    timers: {
+      Timer: ({ timer }) => timer === undefined ? <span class="muted">No name</span> : <Name text={timer} />,
+      Repeats: (message) => scheduleOf(message) ?? <span class="muted">No</span>,
+      Payload,
+      Due: ({ dueMillis }) => <Moment millis={dueMillis!} />,
+      Actions: cancel
+    },
     slow: stuck,
     blocked: stuck,
     failed: {
@@ -102,16 +135,31 @@ const Repairs = ({ message, name, prefix, status }: Message & { readonly prefix:
   </>
 )
 
-const Cancel = ({ id, message, name, prefix, type }: Message & { readonly prefix: string }): JSX.Element => (
-  <Action
-    label="Cancel message"
-    title={`Cancel this ${name}`}
-    isDangerous
-    run={() => Rest.change("POST", "actors/cancel", { prefix, type, id, message })}
-  >
-    <p>Its handler is interrupted, and changes no state. A stored message becomes a failed one, which you can retry.</p>
-  </Action>
-)
+const Cancel = (
+  { list, prefix, ...given }: Message & { readonly list: List; readonly prefix: string }
+): JSX.Element => {
+  const { id, message, name, timer, type } = given
+  const schedule = scheduleOf(given)
+  return (
+    <Action
+      label="Cancel message"
+      title={timer === undefined ? `Cancel this ${name}` : `Cancel the timer ${timer}`}
+      isDangerous
+      run={() => Rest.change("POST", "actors/cancel", { prefix, type, id, message })}
+    >
+      {list === "timers" && schedule !== undefined && (
+        <Notice tone="warning">This ends the whole schedule, {schedule}, until the actor sets the timer again.</Notice>
+      )}
+      {(list === "blocked" || list === "inbox") && timer !== undefined && (
+        <Notice tone="warning">If the timer repeats, this can end its whole schedule.</Notice>
+      )}
+      <p>
+        Its handler is interrupted, and changes no state. A stored message becomes a failed one. Retry all leaves it
+        out, but you can retry it alone.
+      </p>
+    </Action>
+  )
+}
 
 export const RetryAll = ({ params: { type }, prefix }: ViewProps): JSX.Element => {
   const run = async (): Promise<JSX.Element> => {
@@ -143,7 +191,9 @@ const FailedCount = ({ prefix, type }: { readonly prefix: string; readonly type:
           This applies to{" "}
           <strong>{"types" in counts && counts.hasMoreFailed && "at least "}{Format.count(failed, "message")}</strong>
           {" "}
-          of {type ? <Name text={type} /> : "all types"}. Those of one actor keep their order. Paused inboxes go on too.
+          of{" "}
+          {type ? <Name text={type} /> : "all types"}. A cancelled message stays cancelled. Those of one actor keep
+          their order. Paused inboxes go on too.
         </p>
       )
     }}

@@ -1,7 +1,8 @@
 /** The runs with a key, and the actors with that id. A single one opens at once. */
 import type { JSX } from "preact"
 import { useEffect } from "preact/hooks"
-import { useRest } from "../../api/Live.ts"
+import { useLive } from "../../api/Live.ts"
+import * as Rest from "../../api/Rest.ts"
 import type { Answer } from "../../api/Types.ts"
 import * as Limits from "../../Limits.ts"
 import { Current } from "../../ui/Current.tsx"
@@ -12,7 +13,7 @@ import * as States from "./States.tsx"
 import * as Runs from "./workflows/Runs.tsx"
 
 export const Search = ({ params: { find: id = "" }, prefix }: ViewProps): JSX.Element => {
-  const live = useRest<Answer<"actors", "search">>("actors/search", { prefix, id }, Limits.slowPollMillis)
+  const live = useLive(`search ${Rest.queryOf({ prefix, id })}`, () => search(prefix, id), Limits.slowPollMillis)
   const { runs = [], states = [] } = live.reading?.data ?? {}
   const [first, second] = [
     ...runs.map((run) => Runs.hrefOf(prefix, run)),
@@ -44,4 +45,13 @@ export const Search = ({ params: { find: id = "" }, prefix }: ViewProps): JSX.El
       )}
     </Current>
   )
+}
+
+/** A pasted key often has spaces around it. They may also be part of the key, so that is tried first. */
+const search = async (prefix: string, id: string): Promise<Answer<"actors", "search">> => {
+  const found = await Rest.get<Answer<"actors", "search">>("actors/search", { prefix, id })
+  const trimmed = id.trim()
+  return found.runs.length + found.states.length > 0 || trimmed === id || trimmed === ""
+    ? found
+    : search(prefix, trimmed)
 }

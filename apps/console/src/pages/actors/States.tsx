@@ -11,7 +11,7 @@ import type { Columns } from "../../ui/Table.tsx"
 import { Code, Summary } from "../../ui/Value.tsx"
 import { Call } from "./Calls.tsx"
 import { ActorLink, Listing, type ViewProps } from "./Listing.tsx"
-import { type List, lists, Messages } from "./Messages.tsx"
+import { type List, lists, Messages, PausedInbox } from "./Messages.tsx"
 import { Streams } from "./Streams.tsx"
 
 type State = Answer<"actors", "state">
@@ -68,6 +68,7 @@ const Actor = ({ catalog, id, params, prefix, type }: ViewProps & Record<"type" 
           </>
         }
       >
+        <PausedInbox {...query} />
         <Current live={live}>
           {(state) =>
             state === undefined ? <Empty>It has no stored state.</Empty> : (

@@ -4,13 +4,14 @@ import { useEffect, useRef, useState } from "preact/hooks"
 import { useLive } from "../../../api/Live.ts"
 import * as Rest from "../../../api/Rest.ts"
 import * as Format from "../../../text/Format.ts"
+import * as Remedies from "../../../text/Remedies.ts"
 import { Dialog, Outcome } from "../../../ui/Action.tsx"
 import { Current } from "../../../ui/Current.tsx"
 import { ChangeForm, Field, type Values } from "../../../ui/Form.tsx"
 import { Failure, Name, Notice } from "../../../ui/Parts.tsx"
 import type { ViewProps } from "../Listing.tsx"
 import { Event, eventsOf, fieldsOf, kinds, titleOf, type Verb, verbs } from "./Repairs.tsx"
-import { type Counts, type Run, StatusBadge, sumOf } from "./Runs.tsx"
+import { type Counts, type Run, type Status, StatusBadge, sumOf } from "./Runs.tsx"
 import * as Slices from "./Slices.ts"
 
 interface Props extends ViewProps, Counts {
@@ -25,7 +26,7 @@ export const Many = (props: Props): JSX.Element => {
   const isAll = selected.length === 0
   const covered = !isAll ? selected : (name ?? status ?? label[0] ?? waitsFor ?? failing) === undefined ? [] : counts
   const offered = verbs.filter((verb) =>
-    covered.some(({ status }) => kinds[verb].statuses.includes(status)) &&
+    covered.some(({ status }) => statusesOf(verb, props).includes(status)) &&
     !(verb === "restart" && isAll && status === undefined)
   )
   return (
@@ -49,16 +50,23 @@ export const Many = (props: Props): JSX.Element => {
   )
 }
 
+/** A resume of all runs of a workflow must not revive those that failed long ago. */
+const statusesOf = (verb: Verb, { filter, selected }: Props): ReadonlyArray<Status> => {
+  if (verb !== "resume") return kinds[verb].statuses
+  const hasFailed = selected.length > 0 || filter.status === "failed"
+  const hasBackoff = selected.some(({ failing }) => failing) || filter.failing === true
+  return [...kinds.resume.statuses, ...hasFailed ? ["failed" as const] : [], ...hasBackoff ? ["running" as const] : []]
+}
+
 interface Plan extends Counts {
   readonly slices: (fields: object) => AsyncGenerator<Slices.Repaired>
 }
 
 /** Runs that start after the count are left alone. */
-const planOf = async (
-  verb: Verb,
-  { filter: given, prefix, selected }: Props
-): Promise<Plan> => {
-  const isFit = ({ status }: Pick<Run, "status">): boolean => kinds[verb].statuses.includes(status)
+const planOf = async (verb: Verb, props: Props): Promise<Plan> => {
+  const { filter: given, prefix, selected } = props
+  const statuses = statusesOf(verb, props)
+  const isFit = ({ status }: Pick<Run, "status">): boolean => statuses.includes(status)
   if (selected.length > 0) {
     const runs = selected.filter(isFit)
     const counts = [...Map.groupBy(runs, (run) => `${run.status} ${run.name}`).values()].map((all) => ({
@@ -66,7 +74,12 @@ const planOf = async (
       status: all[0]!.status,
       count: all.length
     }))
-    return { counts, slices: (fields) => Slices.ofRuns(verb, prefix, runs, fields) }
+    if (verb !== "kill") return { counts, slices: (fields) => Slices.ofRuns(verb, prefix, runs, fields) }
+    // A parent that is killed alone would interrupt its selected children, and they would undo their steps.
+    const times = runs.map(({ startedMillis }) => startedMillis)
+    const span = { since: dateOf(Math.min(...times)), until: dateOf(Math.max(...times) + 1) }
+    const filter = { prefix, name: given.name, label: given.label, ...span, ids: runs.map(({ id }) => id) }
+    return { counts, slices: (fields) => Slices.ofFilter(verb, filter, fields) }
   }
   const [newest] = (await Rest.get<{ readonly items: ReadonlyArray<Run> }>("actors/workflows", {
     prefix,
@@ -75,16 +88,12 @@ const planOf = async (
     until: given.until,
     limit: 1
   })).items
-  const filter = { ...given, until: new Date((newest?.startedMillis ?? 0) + 1).toISOString() }
+  const filter = { ...given, until: dateOf((newest?.startedMillis ?? 0) + 1) }
   const counts = (await Rest.get<Counts>("actors/workflow-counts", filter)).counts.filter(isFit)
-  return {
-    counts,
-    // An action makes a run `running`. That status comes first, so that no later slice has it.
-    async *slices(fields) {
-      for (const { name, status } of counts) yield* Slices.ofFilter(verb, { ...filter, name, status }, fields)
-    }
-  }
+  return { counts, slices: (fields) => Slices.ofFilter(verb, { ...filter, statuses }, fields) }
 }
+
+const dateOf = (millis: number): string => new Date(millis).toISOString()
 
 interface Progress extends Slices.Repaired {
   readonly isOver?: boolean
@@ -176,7 +185,9 @@ const Report = ({ error, reason, refused, runs, total }: Progress & { readonly t
       {runs < total ? `${runs.toLocaleString("en")} of ${Format.count(total, "run")}` : Format.count(runs, "run")}.
     </Notice>
     {refused > 0 && (
-      <Notice tone="warning">Refused for {Format.count(refused, "run")}. The first reason: {reason}.</Notice>
+      <Notice tone="warning">
+        Refused for {Format.count(refused, "run")}. The first reason: {Remedies.forConsole(reason ?? "")}.
+      </Notice>
     )}
     {runs + refused < total && <p>The others were not reached, or have changed their status meanwhile.</p>}
     <Failure error={error} />

@@ -38,7 +38,8 @@ export const kinds: Readonly<Record<Verb, Kind>> = {
     label: "Resume",
     statuses: stopped,
     isSafe: true,
-    effect: "A resumed run tries again. Finished steps keep their results."
+    effect:
+      "A resumed run tries again now, also a step that waits for its next attempt. Finished steps keep their results."
   },
   skip: {
     label: "Skip step",
@@ -59,7 +60,8 @@ export const kinds: Readonly<Record<Verb, Kind>> = {
   kill: {
     label: "Kill",
     statuses: open,
-    effect: "A killed run ends at once, and does not undo its steps. Its children are interrupted."
+    effect:
+      "A killed run ends at once, and does not undo its steps. Its children are interrupted and undo theirs, unless you kill them with it."
   },
   purge: {
     label: "Purge",
@@ -98,7 +100,7 @@ export const Repair = (
   { catalog, prefix, run, step, verb }: RunProps & { readonly verb: Verb; readonly step?: Step }
 ): JSX.Element | null => {
   const { effect, isSafe, label, statuses } = kinds[verb]
-  if (!statuses.includes(run.status)) return null
+  if (!(verb === "resume" ? run.isResumable : statuses.includes(run.status))) return null
   const { id, key, name } = run
   const published = eventsOf(catalog, name)
   const change = (values: Values): Promise<void> =>
@@ -117,7 +119,9 @@ export const Repair = (
       title={isFromStep ? `Restart from ${nameOf(run, step)}` : titleOf(verb, "this run")}
       {...isFromStep && { symbol: "↻" }}
       isDangerous={!isSafe}
-      isPrimary={verb === "signal" ? step !== undefined : verb === "resume" && run.status === "paused"}
+      isPrimary={verb === "signal"
+        ? step !== undefined
+        : verb === "resume" && (run.status === "paused" || run.status === "failed")}
       run={(values) => change(values).then(() => verb === "purge" && Address.go("workflows", { prefix, name }))}
     >
       <p>{effect}</p>
@@ -132,8 +136,14 @@ export const Repair = (
 const Steps = ({ run, verb }: { readonly run: Details; readonly verb: Verb }): JSX.Element => {
   const options = [...new Map(run.steps.filter(isOwn).map((step) => [step.name, nameOf(run, step)]))]
   return verb === "skip"
-    ? <Choice label="Step" name="step" options={options} />
+    ? <Choice label="Step" name="step" initial={blockingStepOf(run)?.name} options={options} />
     : <Choice label="From" name="from" options={[["", "The beginning"], ...run.hasUndone ? [] : options]} />
+}
+
+/** The error may also name the step that the code has in its place. */
+const blockingStepOf = ({ error, steps }: Details): Step | undefined => {
+  const named = steps.filter((step) => isOwn(step) && String(error).includes(`"${step.name}"`))
+  return named.find(({ kind, name }) => String(error).includes(`recorded ${kind} "${name}"`)) ?? named[0]
 }
 
 /** The events that are awaited come first. */

@@ -28,11 +28,6 @@ import { Rounds } from "./Rounds.tsx"
 import { Save } from "./Save.tsx"
 import { Due, StepName, Timeline } from "./Timeline.tsx"
 
-const advice: Readonly<Record<string, string>> = {
-  paused: "Remove the cause, and resume the run.",
-  blocked: "Deploy code that can replay the run. To drop a wrong event, restart from its wait."
-}
-
 export const RunPage = (props: ViewProps): JSX.Element => {
   const { params: { id, name }, prefix } = props
   return (
@@ -52,10 +47,11 @@ export const RunPage = (props: ViewProps): JSX.Element => {
               </>
             }
           >
+            {run.isStopping && <Notice tone="warning">{stoppingOf(run)}</Notice>}
             {run.error !== undefined && (
               <Notice tone="bad">
                 {sentence(Data.messageOf(run.error) ?? "it has failed with the error below")}{" "}
-                <span class="muted">{advice[run.status]}</span>
+                <strong>{run.remedy}</strong>
                 {run.stack !== undefined && <Stack text={run.stack} />}
               </Notice>
             )}
@@ -86,7 +82,7 @@ export const RunPage = (props: ViewProps): JSX.Element => {
             }).map(([title, json]) =>
               (json ?? null) !== null && (
                 <Card key={title} title={title}>
-                  <Start text={Data.indented(json)} />
+                  <Start text={title === "Error" ? Data.ofError(json) : Data.indented(json)} />
                 </Card>
               )
             )}
@@ -96,6 +92,21 @@ export const RunPage = (props: ViewProps): JSX.Element => {
       )}
     </Current>
   )
+}
+
+/** What an interrupt waits for. */
+const stoppingOf = ({ hasUndone, status, waits }: Details): string => {
+  const step = waits.find(({ kind }) => kind !== "event" && kind !== "sleep")
+  const awaited = status === "blocked"
+    ? "code that can replay the run"
+    : status === "paused"
+    ? "you to resume the run"
+    : step !== undefined
+    ? `the ${step.kind} "${step.name}" to end`
+    : hasUndone
+    ? "the run to undo its steps"
+    : "the runner to stop the run"
+  return `The interrupt waits for ${awaited}. Kill ends the run at once, and undoes nothing more.`
 }
 
 const Failing = (

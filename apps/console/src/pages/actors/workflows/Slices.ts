@@ -10,25 +10,19 @@ export type Filter =
   & Readonly<Record<"prefix" | "name" | "status" | "since" | "until" | "waitsFor", string | undefined>>
   & { readonly label: ReadonlyArray<string>; readonly failing: true | undefined }
 
-/** From the newest run to the oldest. The slices are spans of start times that do not overlap, so no run gets the action twice. */
-export async function* ofFilter(verb: string, filter: Filter, fields: object): AsyncGenerator<Repaired> {
-  for (let { until } = filter;;) {
-    const { items, next } = await Rest.get<Answer<"actors", "workflows">>("actors/workflows", {
-      ...filter,
-      until,
-      limit: Limits.sliceRuns
-    })
-    const isLast = next === undefined || items.length === 0
-    const since = isLast ? filter.since : new Date(Math.min(...items.map((run) => run.startedMillis))).toISOString()
-    yield Rest.change<Repaired>(
+/** One pass from the newest run to the oldest. A run keeps its place in that when its status changes, so it gets the action once. */
+export async function* ofFilter(verb: string, filter: object, fields: object): AsyncGenerator<Repaired> {
+  let after: string | undefined
+  do {
+    const slice = await Rest.change<Repaired>(
       "POST",
       `actors/workflow/${verb}-all`,
-      { ...filter, since, until, ...fields },
+      { ...filter, ...fields, after, limit: Limits.sliceRuns },
       Limits.longRequestMillis
     )
-    if (isLast) return
-    until = since
-  }
+    yield slice
+    after = slice.next
+  } while (after !== undefined)
 }
 
 export async function* ofRuns(

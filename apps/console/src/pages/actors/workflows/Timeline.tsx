@@ -30,7 +30,6 @@ export const Timeline = ({ children, isPast = false, title = "Timeline", ...prop
   const earlier = run.steps.length - steps.length
   // After a `continueWith`, the run may be much older than its steps.
   const start = Math.min(...steps.map(({ startedMillis }) => startedMillis))
-  // A step that an interrupt has left behind ends with its run.
   const stopOf = (step: Step): number => Math.max(step.startedMillis, Math.min(endOf(step), endOf(run)))
   // A wait that has been open for days would leave no room for the steps before it.
   const recorded = Math.max(1, ...steps.map((step) => (step.stoppedMillis ?? step.startedMillis) - start))
@@ -75,7 +74,7 @@ export const Timeline = ({ children, isPast = false, title = "Timeline", ...prop
                 </div>
                 <div class="state">
                   <span class="muted whole">
-                    {step.kind !== "deferred" && Format.span(stopOf(step) - step.startedMillis)}
+                    {hasDuration(step) && Format.span(stopOf(step) - step.startedMillis)}
                   </span>
                   <Badge tone={tone}>{state}</Badge>
                   {!isPast && isOwn(step) && !run.hasUndone && step.status !== "running" && (
@@ -91,6 +90,10 @@ export const Timeline = ({ children, isPast = false, title = "Timeline", ...prop
     </Card>
   )
 }
+
+/** The end of a step that has lost a race is not recorded. */
+const hasDuration = ({ kind, status, stoppedMillis }: Step): boolean =>
+  kind !== "deferred" && (status === "running" || stoppedMillis !== undefined)
 
 const stateOf = (run: Details, step: Step): readonly [title: string, tone: Tone] => {
   const { failedAttempts, kind, result, status } = step

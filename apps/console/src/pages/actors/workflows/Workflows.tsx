@@ -107,6 +107,7 @@ const List = (props: ViewProps): JSX.Element => {
         filter={{ ...query, status, failing }}
         keyOf={keyOf}
         empty="There are no such runs."
+        onItems={(runs) => select((before) => runs.filter((run) => before.some((each) => keyOf(each) === keyOf(run))))}
         columns={{ ...columnsOf(prefix, within), Run: withBox }}
       />
     </section>
