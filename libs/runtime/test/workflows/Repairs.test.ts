@@ -44,7 +44,10 @@ for (const limit of [undefined, 3]) {
     function*({ deploy, run, seen, store, suspend }) {
       yield* Effect.andThen(deploy(family), Effect.andThen(suspend(), Effect.sleep(5000)))
       const filter = { status: "suspended", untilMillis: yield* Clock.currentTimeMillis } as const
-      expect(yield* RunRepairs.many(store, filter, { action: "kill" }, { limit })).toMatchObject({
+      // With a slow operator, the runner acts on each kill before the next one is stored.
+      const transact = ((given) => Effect.delay(store.client.transact(given), 500)) as typeof store.client.transact
+      const slow = { ...store, client: { ...store.client, transact } }
+      expect(yield* RunRepairs.many(slow, filter, { action: "kill" }, { limit })).toMatchObject({
         runs: 21,
         refused: 0
       })
