@@ -107,7 +107,7 @@ export const planted: ReadonlyArray<Bug> = [
     name: "skip a catch at an interrupt",
     breaks: "cleanup",
     file: `${workflows}/body/Body.ts`,
-    find: "journal.interruptMode ?? driver?.onInterrupt",
+    find: "journal.interruptMode ?? this.driver?.onInterrupt",
     replace: `journal.interruptMode ?? "undo"`
   },
   {

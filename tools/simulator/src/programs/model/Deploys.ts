@@ -25,13 +25,15 @@ const hasGoneBack = (passes: ReadonlyArray<Pass>): boolean =>
 const isSafe = (op: Op): boolean =>
   [undefined, "added with since", "removed with since", "renamed with formerly"].includes(changeOf(op))
 
+/** The changelog covers these: a run that waits at a bug, and a compensation of another fiber. */
+const needsUpgradeStep = (run: Facts, passes: ReadonlyArray<Pass>): boolean =>
+  passes[0]?.isOlder === true && (run.pausesAtBug || run.ops.some((op) => op.kind === "compensated" && op.isForked))
+
 function* blocked(run: Facts, inspection: Inspection): Breaches {
   const passes = passesBefore(run, inspection)
   const title = `${run.key} is blocked on the ${inspection.release} release`
   const reason = String(inspection.runs[run.index]!.error)
-  // The upgrade step in the changelog covers these: a run that waits at a bug, and a compensation of another fiber.
-  const isForked = run.ops.some((op) => op.kind === "compensated" && op.isForked)
-  if (passes[0]?.isOlder && (run.pausesAtBug || isForked)) return
+  if (needsUpgradeStep(run, passes)) return
   // A fix that adds a compensation comes too late for an undoing.
   if (run.isMended && run.ops.some((op) => op.kind === "compensated" && op.hasGap)) return
   const other = passes.findLast(({ release }) => release !== inspection.release)
@@ -53,7 +55,8 @@ function* rollback(run: Facts): Breaches {
   const { rested, "rolled back": rolledBack } = run.history.inspections
   const isBlocked = (inspection: Inspection) => inspection.runs[run.index]?.status === "blocked"
   if (rested!.release !== "next" || !isBlocked(rested!) || !isBlocked(rolledBack!)) return
-  if (hasGoneBack(passesBefore(run, rested!)) || run.accepted("skip").length > 0) return
+  const passes = passesBefore(run, rested!)
+  if (hasGoneBack(passes) || run.accepted("skip").length > 0 || needsUpgradeStep(run, passes)) return
   yield breach("rollback", `${run.key} is still blocked: ${String(rolledBack!.runs[run.index]!.error)}`)
 }
 

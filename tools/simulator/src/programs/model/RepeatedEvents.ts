@@ -67,9 +67,10 @@ export function* check(run: Facts): Breaches {
 /** A sender that is restarted sends the same value again, so it is left out. */
 const sentTo = (run: Facts): Array<Sent> => {
   const { chronicle, family, final, history: { program, requests } } = run
-  // "In a handler, a body or a step, a finished run only causes a warning."
+  // An event that a body sends to a finished run is listed as failed. The older release has only warned.
   const mayBeRefused = chronicle.log.some(({ text }) =>
-    Names.isIn(text, Names.event(program.number, "Note")) && text.includes("not stored") && text.includes(final!.id)
+    (text.includes("dkv/Undelivered") && Names.isIn(text, run.key)) ||
+    (Names.isIn(text, Names.event(program.number, "Note")) && text.includes("not stored") && text.includes(final!.id))
   )
   return [
     ...requests.filter(({ action }) => action.run === run.index && action.event === "Note")

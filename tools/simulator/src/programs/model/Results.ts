@@ -1,7 +1,7 @@
 /** The rules for what a body gets from its operations. Source: `workflows.md`, "Replays". */
 import type { Visit } from "../execution/History.ts"
 import { errorCode } from "../execution/Service.ts"
-import { isLeaf, type Step } from "../language/Program.ts"
+import { isLeaf, type Step, opsOf } from "../language/Program.ts"
 import { byAddress, commitMillis, type Facts, jumps, type Seen, titleOf } from "./Facts.ts"
 import { breach, type Breaches } from "./Rules.ts"
 
@@ -57,8 +57,8 @@ export const valueOfStep = ({ value }: Step): string =>
 
 function* replays(run: Facts, visits: ReadonlyArray<Seen>): Breaches {
   const first = visits[0]!
-  // A wait whose turn is dropped has taken nothing.
-  if (first.op.kind === "wait" && run.hasBreach) return
+  // A wait whose turn is dropped has taken nothing, and has decided no race.
+  if (run.hasBreach && opsOf([first.op]).some(({ kind }) => kind === "wait")) return
 
   if (!isLeaf(first.op) && first.op.kind !== "since" && (run.hasChanges || run.isMended)) return
   // To find compensations, the older release lets the loser of a race win a replay.
