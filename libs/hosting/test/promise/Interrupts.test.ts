@@ -92,14 +92,77 @@ it.each<[string, Code]>([
 })
 
 it.each([undefined, "throw"] as const)("the jobs in a queue do not begin, with the mode %s", async (mode) => {
-  const code: Code = (run, step) => {
-    const limit = pLimit(2)
-    const jobs = ["a", "b", "c", "d", "e"].map((name) =>
-      limit(() => name < "c" ? run.sleep(name, "1 week") : step(name))
-    )
-    return Promise.all(jobs)
+  for (const join of ["all", "allSettled"] as const) {
+    const code: Code = (run) => {
+      const limit = pLimit(2)
+      const ship = (name: string) =>
+        run.step(name, () => Promise.reject(new Error("down")), { retry: { delay: "1 hour" } })
+      return Promise[join as "all"](["a", "b", "c", "d", "e"].map((name) => limit(() => ship(name))))
+    }
+    expect(await interrupted(code, mode)).toMatchObject({ done: "unbook", status: "failed" })
+    expect(lines.join()).not.toMatch(/"(undo: )?[cde]"/)
   }
-  expect(await interrupted(code, mode)).toMatchObject({ done: "unbook", status: "failed" })
+})
+
+it.each(
+  [
+    [undefined, "paused", ""],
+    ["throw", "failed", "refund unbook"]
+  ] as const
+)("a cleanup in a queue is no job, with the mode %s", async (mode, status, done) => {
+  const code: Code = (run, step) =>
+    Promise.all([run.sleep("beside", "1 week"), run.wait(Go).catch(() => pLimit(1)(() => step("refund")))])
+  expect(await interrupted(code, mode)).toMatchObject({ done, status })
+})
+
+it.each(
+  [
+    ["a step", undefined, "paused", "work"],
+    ["a step", "throw", "failed", "work unlock log unwork"],
+    ["a step", "undo", "failed", "work unwork"],
+    ["a child", "throw", "failed", "work unlock log unwork"],
+    ["a step after run.undo", "throw", "paused", "work"]
+  ] as const
+)("an interrupt during a step, whose finally has %s, with the mode %s", async (kind, onInterrupt, status, expected) => {
+  const done: Array<string> = []
+  const [begun, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  const Unlock = workflow("Unlock", {
+    key: () => "a",
+    run: (run) => run.step("unlock", () => void done.push("unlock"))
+  })
+  const Flow = workflow("Flow", {
+    key: () => "a",
+    onInterrupt,
+    async run(run) {
+      try {
+        await run.step("work", () => (done.push("work"), begun.resolve(), released.promise), {
+          undo: () => void done.push("unwork")
+        })
+        if (kind === "a step after run.undo") run.undo(() => {})
+      } finally {
+        await (kind === "a child" ? run.execute(Unlock, {}) : run.step("unlock", () => void done.push("unlock")))
+        await run.step("log", () => void done.push("log"))
+      }
+      await run.step("ship", () => void done.push("ship"))
+    }
+  })
+  const app = await open({ workflows: [Flow, Unlock], patience: 100 })
+  await app.start(Flow, {})
+  await begun.promise
+  await app.workflows.repair(Flow, "a", { action: "interrupt" })
+  await app.skip("1 second")
+  released.resolve()
+  await app.skip("1 minute")
+  expect([(await app.workflows.show(Flow, "a")).status, done.join(" ")]).toEqual([status, expected])
+})
+
+it("an operator ends a catch that goes on for ever", async () => {
+  const code: Code = async (run, step) => {
+    for (;;) await run.sleep("month", "18 hours").then(() => step("bill"), () => {})
+  }
+  const { after, done } = await interrupted(code, "throw")
+  expect(done).toBe("bill")
+  expect(await after({ action: "interrupt", mode: "undo" })).toMatchObject({ done: "bill unbook", status: "failed" })
 })
 
 it("a body that goes on after its interrupt is still undone, with its later steps", async () => {
@@ -112,11 +175,18 @@ it("a body that goes on after its interrupt is still undone, with its later step
   expect(lines).toEqual(["no hotel"])
 })
 
-it("a cleanup that fails pauses the run until a resume", async () => {
-  const { after, done, error } = await interrupted(
-    (run) => run.wait(Go).catch(() => run.step("refund", refused)),
-    "throw"
-  )
+it.each<[string, Code]>([
+  ["alone", (run) => run.wait(Go).catch(() => run.step("refund", refused))],
+  [
+    "before a finally",
+    (run) => run.wait(Go).catch(() => run.step("refund", refused)).finally(() => run.step("log", () => {}))
+  ],
+  [
+    "in a branch",
+    (run) => Promise.all([run.sleep("beside", "1 week"), run.wait(Go).catch(() => run.step("refund", refused))])
+  ]
+])("a cleanup that fails %s pauses the run until a resume", async (_, code) => {
+  const { after, done, error } = await interrupted(code, "throw")
   expect([done, error]).toEqual(["", expect.stringContaining("the cleanup after its interrupt has failed")])
   expect(await after({ action: "resume" })).toMatchObject({ done: "unbook", status: "failed" })
 })

@@ -309,3 +309,18 @@ it.each([1, 2])("the losers in a queue of %i pause nothing", async (places) => {
   })
   expect(await (await open({ workflows: [Flow] })).execute(Flow, { id: "a" })).toBe("a")
 })
+
+it.each([false, true])("a branch has thrown, and the body awaits it later: %s", async (isAwaited) => {
+  // The listener of Vitest would report the rejection too.
+  const listeners = process.listeners("unhandledRejection").filter((one) => one.name !== "listener")
+  for (const one of listeners) process.off("unhandledRejection", one)
+  onTestFinished(() => listeners.forEach((one) => process.on("unhandledRejection", one)))
+  const Flow = flowOf(async (run) => {
+    const check = async (): Promise<never> => Promise.reject(new Failure(await run.step("stock", () => "sold out")))
+    const checked = check()
+    await run.sleep("pack", "1 hour")
+    return isAwaited ? await checked.catch(() => "kept") : "shipped"
+  })
+  const result = await (await open({ workflows: [Flow], strict: false })).execute(Flow, { id: "a" }).catch(String)
+  expect(result).toMatch(isAwaited ? /^kept$/ : /is paused: .*Turns.test.ts:\d+: .* has thrown "sold out"/)
+})

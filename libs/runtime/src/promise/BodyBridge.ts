@@ -1,6 +1,6 @@
 /** The driver of an async body, or of one of its compensations. Such a function may move only in the turns of its run. */
 // @effect-diagnostics asyncFunction:off
-import { Context, type Effect, Exit, Scheduler } from "effect"
+import { Context, type Effect, Exit, Scheduler, Cause } from "effect"
 import * as AsyncContexts from "@dkv/shards/base/AsyncContexts"
 import type { AsyncDriver } from "@dkv/workflows/body/AsyncDriver"
 import type { Body } from "@dkv/workflows/body/Body"
@@ -12,6 +12,7 @@ import type { OperationPromise } from "./OperationPromise.ts"
 import { LostEvents } from "./races/LostEvents.ts"
 import type { InterruptMode } from "@dkv/workflows/journal/Format"
 import { Interrupt } from "./Interrupt.ts"
+import { LostErrors } from "./checks/LostErrors.ts"
 
 export class BodyBridge extends Bridge implements AsyncDriver {
   override readonly body: Body
@@ -20,6 +21,7 @@ export class BodyBridge extends Bridge implements AsyncDriver {
   /** The code of dkv that the function calls is part of the body too. */
   private readonly inner: AsyncContexts.Code
   private ownLostEvents: LostEvents | undefined
+  private lostErrors: LostErrors | undefined
   private interrupt: Interrupt | undefined
   private hasFailed = false
 
@@ -36,16 +38,15 @@ export class BodyBridge extends Bridge implements AsyncDriver {
     return this.ownLostEvents ??= new LostEvents(this.body)
   }
 
-  get isCatching(): boolean {
-    return !this.isOver && this.interrupt?.isOpen === true
+  throwInterrupt(mayAsk: boolean): void {
+    const awaited = [...this.open].filter(({ isSettled }) => !isSettled)
+    this.interrupt = new Interrupt(this.body, mayAsk, awaited)
+    this.reject(awaited)
   }
 
-  throwInterrupt(mayAsk: boolean): void {
-    const { error } = this.interrupt = new Interrupt(this.body, mayAsk)
-    for (const operation of [...this.open].filter(({ isSettled }) => !isSettled)) {
-      this.withdraw(operation)
-      operation.fail(error)
-    }
+  whileCatching(end: () => void): (() => void) | undefined {
+    const { isOpen, queued } = this.isOver ? { isOpen: false, queued: [] } : this.interrupt!.next()
+    return queued.length > 0 ? () => this.reject(queued) : isOpen ? undefined : end
   }
 
   onRest(): string | undefined {
@@ -62,7 +63,7 @@ export class BodyBridge extends Bridge implements AsyncDriver {
 
   /** Ends an operation whose result the function no longer wants. */
   withdraw(operation: OperationPromise<unknown>): void {
-    this.interrupt?.onWithdrawn(operation)
+    this.interrupt?.onOver(operation)
     if (!this.isOver && this.open.delete(operation) && !operation.isSettled) this.apart(operation.cancel!)
   }
 
@@ -80,7 +81,11 @@ export class BodyBridge extends Bridge implements AsyncDriver {
       const wanted = [...this.open].filter((one) => !one.isSettled && !one.hasLost && !one.consumers.isAbandoned)
       left = (this.ownLostEvents?.losers.notOfLosers(wanted) ?? wanted).find(isOpen)
     }
-    if (left !== undefined) this.body.surroundings.breach ??= textOf(this.awaits.lineOf(left), leftStep(left.name))
+    const { state, surroundings } = this.body
+    if (left !== undefined) surroundings.breach ??= textOf(this.awaits.lineOf(left), leftStep(left.name))
+    else if (state.turn.kind === "new" && state.phase._tag === "Running") {
+      surroundings.breach ??= this.lostErrors?.reason
+    }
   }
 
   /** Waits until each branch has the results of its work. */
@@ -99,6 +104,12 @@ export class BodyBridge extends Bridge implements AsyncDriver {
     return true
   }
 
+  /** Outside of a turn, it is the error of I/O that the body has left, such as that of a logger. */
+  override onUnhandled(error: unknown, promise: Promise<unknown>): void {
+    if (this.body.surroundings.isOpen && !this.isOver) (this.lostErrors ??= new LostErrors()).add(promise, error)
+    super.onUnhandled(error, promise)
+  }
+
   /** A line needs no turn. */
   override log(line: Effect.Effect<void, never, unknown>): void {
     const context = Context.add(this.context(), Scheduler.Scheduler, this.body.dependencies.pacing)
@@ -115,7 +126,8 @@ export class BodyBridge extends Bridge implements AsyncDriver {
     this.ownLostEvents?.onEffect()
     if (operation === undefined) return true
     this.ownLostEvents?.losers.onAsk(operation)
-    return this.interrupt?.onAsk(operation) ?? true
+    this.interrupt?.onAsk(operation)
+    return true
   }
 
   /** A body that leaves the memory must not run its `catch` and `finally`, so its promises stay pending. */
@@ -123,8 +135,10 @@ export class BodyBridge extends Bridge implements AsyncDriver {
     operation.onAwait = () => this.refuseAwait(operation)
   }
 
-  protected override onSettled(operation: OperationPromise<unknown>, isSuccess: boolean): void {
-    super.onSettled(operation, isSuccess)
+  protected override onSettled(operation: OperationPromise<unknown>, exit: Exit.Exit<unknown, unknown>): void {
+    super.onSettled(operation, exit)
+    this.interrupt?.onOver(operation)
+    if (Exit.isFailure(exit)) this.interrupt?.onFailed(Cause.squash(exit.cause))
     this.ownLostEvents?.losers.onResult(operation)
     if (operation.kind === "wait") this.lostEvents.onWaitEnded(operation)
   }
@@ -132,10 +146,17 @@ export class BodyBridge extends Bridge implements AsyncDriver {
   /** After a failure, the other branches of the body get the results of their work, and so add their compensations. */
   protected override end(exit: Exit.Exit<unknown, Failure>): void {
     if (this.hasFailed || (this.isOver && this.body.outcome === undefined) || !this.body.isInTurn()) return
-    if (this.interrupt !== undefined) return this.interrupt.onEnd(exit).forEach((queued) => this.withdraw(queued))
+    if (this.interrupt !== undefined) return this.interrupt.onEnd(exit)
     if (Exit.isSuccess(exit) || this.body.state.isUndoing) return super.end(exit)
     this.hasFailed = true
     this.apart(() => this.onEnd(exit))
+  }
+
+  private reject(operations: ReadonlyArray<OperationPromise<unknown>>): void {
+    for (const operation of operations) {
+      this.withdraw(operation)
+      operation.fail(this.interrupt!.error)
+    }
   }
 
   /**

@@ -28,18 +28,11 @@ export const current = (): Bridge | undefined => {
 }
 
 /** A crash would come back with each replay, at each replica. */
-const catchRejections = UnhandledRejections.catcher((error) => {
-  const bridge = current()
+const catchRejections = UnhandledRejections.catcher((error, promise) => {
   // A branch that nothing awaits ends with its run.
   if (isInterrupt(error)) return true
-  // A shared queue keeps the context of the handler that has first used it. Only the stack shows whose job has failed.
-  bridge?.warn(
-    `${bridge.isOver ? lateRejection : "has not awaited a promise before it was rejected"}: ${
-      error instanceof Error ? error.stack : shown(error)
-    }`,
-    bridge.isOver
-  )
-  return bridge !== undefined
+  current()?.onUnhandled(error, promise)
+  return current() !== undefined
 })
 
 /** Runs a function as an effect. */
@@ -132,7 +125,7 @@ export class Bridge implements AsyncContexts.Code {
     const end: End = (exit) => {
       if (this.isOver || !this.open.has(operation)) return
       if (Exit.isFailure(exit) && Cause.hasInterruptsOnly(exit.cause)) return this.end(exit as Exit.Exit<never>)
-      this.onSettled(operation, Exit.isSuccess(exit))
+      this.onSettled(operation, exit)
       if (Exit.isSuccess(exit)) operation.succeed(exit.value as A)
       else operation.fail(Cause.squash(exit.cause))
     }
@@ -167,6 +160,12 @@ export class Bridge implements AsyncContexts.Code {
     this.controller?.abort()
   }
 
+  /** A shared queue keeps the context of the handler that has first used it. Only the stack shows whose job has failed. */
+  onUnhandled(error: unknown, _promise: Promise<unknown>): void {
+    const what = this.isOver ? lateRejection : "has not awaited a promise before it was rejected"
+    this.warn(`${what}: ${error instanceof Error ? error.stack : shown(error)}`, this.isOver)
+  }
+
   /** A loss is logged for each run, because an operator has to find them all. */
   warn(warning: string, isLoss = false): void {
     const { id, name } = this.owner
@@ -194,9 +193,9 @@ export class Bridge implements AsyncContexts.Code {
     operation.fail(new Error(ended))
   }
 
-  protected onSettled(operation: OperationPromise<unknown>, isSuccess: boolean): void {
+  protected onSettled(operation: OperationPromise<unknown>, exit: Exit.Exit<unknown, unknown>): void {
     operation.cancel = undefined
-    if (isSuccess || operation.isHandled) this.open.delete(operation)
+    if (Exit.isSuccess(exit) || operation.isHandled) this.open.delete(operation)
   }
 
   protected follow(endOf: (operation: OperationPromise<unknown>) => Promise<unknown> | undefined): Promise<void> {

@@ -284,7 +284,10 @@ export const make = (perform: Perform): Caller => ({
     )
     const awaiter: Awaiter = { hasLost: () => result instanceof OperationPromise && result.hasLost }
     const result: Promise<never> = perform(Effect.provideService(executed, Awaiter, awaiter))
-    if (result instanceof OperationPromise) result.consumers.onChange = (isWanted) => awaiter.onChange?.(isWanted)
+    if (result instanceof OperationPromise) {
+      result.consumers.onChange = (isWanted) => awaiter.onChange?.(isWanted)
+      result.source = inner<{ readonly _tag: string } | undefined>(workflow)?._tag
+    }
     return result
   },
   emit: (target, key, given, ...[value, options]) => {

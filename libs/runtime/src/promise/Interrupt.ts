@@ -31,72 +31,87 @@ export class Interrupt {
   readonly error: Error = new Interrupted("the run is interrupted")
   private readonly body: Body
   private readonly mayAsk: boolean
-  /** What the function has asked for since, and where. */
+  /** The sources of the work that the function had asked for. */
+  private readonly sources: ReadonlySet<string | undefined>
+  /** What it has asked for since, and where. */
   private readonly asked = new Map<OperationPromise<unknown>, CallSites.Place>()
+  /** The errors of that. */
+  private readonly errors = new Set<unknown>()
   private hasEnded = false
 
-  constructor(body: Body, mayAsk: boolean) {
+  constructor(body: Body, mayAsk: boolean, rejected: ReadonlyArray<OperationPromise<unknown>>) {
+    const recorded = body.state.journal.entries.values().filter(({ isUndo, kind }) => kind === "step" && !isUndo)
     this.body = body
     this.mayAsk = mayAsk
+    this.sources = new Set([...recorded.map(({ digest }) => digest), ...rejected.map(({ source }) => source)])
   }
 
-  /** Whether the undos must still wait. After the end of the function, they wait only for the work of its branches. */
-  get isOpen(): boolean {
-    for (const [operation, place] of this.asked) {
-      if (operation.isSettled) this.asked.delete(operation)
-      else if (!this.mayAsk) return this.pause(place, `asks for ${titleOf(operation)}`)
-      else if (operation.kind !== "wait" || (operation.isWanted && !this.hasEnded)) return true
-    }
-    return false
-  }
-
-  /** Returns false if the operation must not begin. */
-  onAsk(operation: OperationPromise<unknown>): boolean {
-    const place = CallSites.capture(undefined, depth)
-    if (this.hasEnded && CallSites.isCalledByPackage(place)) return false
-    this.asked.set(operation, place)
-    return true
-  }
-
-  onWithdrawn(operation: OperationPromise<unknown>): void {
-    this.asked.delete(operation)
-  }
-
-  onUndo(): void {
-    if (!this.mayAsk) this.pause(CallSites.capture(undefined, depth), "adds a compensation")
+  /** The function has gone as far as it can. */
+  next(): { readonly isOpen: boolean; readonly queued: ReadonlyArray<OperationPromise<unknown>> } {
+    const queued = this.queuedJobs()
+    return { queued, isOpen: queued.length > 0 || this.isOpen() }
   }
 
   /**
-   * Returns the operations that must not begin. A queue takes each rejection as the sign to start its next job:
+   * The jobs that a queue has started since. It takes each rejection as the sign for the next one, which must get the interrupt too:
    *
    *     In `Promise.all(items.map((item) => limit(() => run.step(…))))`, no `catch` has asked for those steps.
    */
-  onEnd(exit: Exit.Exit<unknown, unknown>): Array<OperationPromise<unknown>> {
-    this.hasEnded = true
-    if (Exit.isFailure(exit)) this.onError(exit.cause)
-    return [...this.asked].flatMap(([operation, place]) => CallSites.isCalledByPackage(place) ? [operation] : [])
-  }
-
-  /** A cleanup that has failed is like an undo that has. A bug may have kept one from its step. */
-  private onError(cause: Cause.Cause<unknown>): void {
-    const { body, body: { instance, state: { last, turn } } } = this
-    const error = Cause.squash(cause)
-    if (isInterrupt(error)) return
-    if (last?.entry.isUndo === true && last.entry.exit?._tag === "Failure") {
-      return body.onFailedUndo("the cleanup after its interrupt", Exits.reasonOf(cause))
-    }
-    const isBug = Cause.hasDies(cause) && Context.get(instance.workflow.annotations, OnError) !== "fail"
-    if (!isBug || turn.kind !== "new") return
-    if (this.mayAsk) body.pause(error)
-    else {
-      this.pause({ stack: Predicate.hasProperty(error, "stack") ? error.stack : "" }, `dies (${Exits.reasonOf(cause)})`)
-    }
-  }
-
-  private pause(place: CallSites.Place, what: string): true {
-    this.body.pause(
-      new Error(textOf(CallSites.lineOf(place), `${what} when it gets its interrupt as an error. ${choice}`))
+  private queuedJobs(): Array<OperationPromise<unknown>> {
+    return [...this.asked].flatMap(([operation, place]) =>
+      operation.source !== undefined && this.sources.has(operation.source) && CallSites.isCalledByPackage(place)
+        ? [operation]
+        : []
     )
+  }
+
+  /** Whether the undos must still wait. After the end of the function, they wait only for the work of its branches. */
+  private isOpen(): boolean {
+    for (const [operation, place] of this.asked) {
+      if (!this.mayAsk) return this.pause(place, `asks for ${titleOf(operation)}`, choice)
+      const isUnsure = operation.source === undefined && operation.kind !== "wait" &&
+        this.body.state.turn.kind === "new"
+      if (isUnsure && CallSites.isCalledByPackage(place)) return this.pause(place, "asks for more work", ofQueue)
+    }
+    return this.asked.keys().some(({ isWanted, kind }) => kind !== "wait" || (isWanted && !this.hasEnded))
+  }
+
+  onAsk(operation: OperationPromise<unknown>): void {
+    this.asked.set(operation, CallSites.capture(undefined, depth))
+  }
+
+  /** It has its result, or is withdrawn. */
+  onOver(operation: OperationPromise<unknown>): void {
+    this.asked.delete(operation)
+  }
+
+  /** A cleanup that fails is like an undo that does, unless the function catches that. A `Promise.all` that has failed would hide it. */
+  onFailed(error: unknown): void {
+    this.errors.add(error)
+    if (this.hasEnded) this.body.onFailedUndo("the cleanup after its interrupt", Exits.reasonOf(Cause.fail(error)))
+  }
+
+  onUndo(): void {
+    if (!this.mayAsk) this.pause(CallSites.capture(undefined, depth), "adds a compensation", choice)
+  }
+
+  /** A bug may have kept a cleanup from its step. */
+  onEnd(exit: Exit.Exit<unknown, unknown>): void {
+    const { body, body: { instance, state: { turn } } } = this
+    this.hasEnded = true
+    if (Exit.isSuccess(exit)) return
+    const error = Cause.squash(exit.cause)
+    if (this.errors.has(error)) return this.onFailed(error)
+    const isBug = Cause.hasDies(exit.cause) && Context.get(instance.workflow.annotations, OnError) !== "fail"
+    if (!isBug || isInterrupt(error) || turn.kind !== "new") return
+    const place = { stack: Predicate.hasProperty(error, "stack") ? error.stack : "" }
+    if (this.mayAsk) body.pause(error)
+    else this.pause(place, `dies (${Exits.reasonOf(exit.cause)})`, choice)
+  }
+
+  private pause(place: CallSites.Place, what: string, remedy: string): true {
+    const text = textOf(CallSites.lineOf(place), `${what} when it gets its interrupt as an error. ${remedy}`)
+    this.body.pause(new Error(text))
     return true
   }
 }
@@ -110,3 +125,6 @@ const titleOf = ({ kind, name }: OperationPromise<unknown>): string =>
 const choice =
   `To run that catch or finally, give the workflow onInterrupt: "throw". To run only its undos, write "undo". ` +
   "For this run, call dkvctl workflows interrupt with --mode throw or --mode undo"
+
+const ofQueue = "A queue has started that, so it may be no cleanup: put the calls of its jobs into steps, or write " +
+  `onInterrupt: "undo". For this run, call dkvctl workflows interrupt with --mode undo`

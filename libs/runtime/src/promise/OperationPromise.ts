@@ -24,6 +24,8 @@ export class OperationPromise<A> extends Promise<A> {
   kind: Kind = "work"
   /** The name of a step. */
   name: string | undefined
+  /** What tells its work from other work: the digest of a step, or the workflow of a child. */
+  source: string | undefined
   cancel: (() => void) | undefined
   isAwaited = false
   onAwait: (() => void) | undefined

@@ -58,6 +58,7 @@ export const ask = <A>(
   code: Code,
   options: StepOptions<A> & Until
 ): Promise<A> => {
+  let source: string | undefined
   const operation: OperationPromise<A> = bridge.operate<A>("work", (end) => {
     const { body } = owner
     const { interruptible = true, undo, until } = options
@@ -78,6 +79,7 @@ export const ask = <A>(
       hasReturned: () => hasReturned && !operation.isIgnored,
       hasLost: () => operation.consumers.isAbandoned
     })
+    source = task.digest
     const stop = until === undefined
       ? undefined
       : stopAt(until, () => body.host.input({ _tag: "Stop", key: Format.keyOf(task) }))
@@ -92,6 +94,7 @@ export const ask = <A>(
     })
   })
   operation.name = name
+  operation.source = source
   return operation
 }
 

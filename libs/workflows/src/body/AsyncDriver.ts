@@ -12,8 +12,8 @@ export interface AsyncDriver {
   readonly onInterrupt: InterruptMode | undefined
   /** Rejects all that it awaits. Unless it `mayAsk`, its run pauses if it then asks for anything. */
   readonly throwInterrupt: (mayAsk: boolean) => void
-  /** Whether it still works after that. */
-  readonly isCatching: boolean
+  /** It has gone as far as it can after that. Returns what its turn goes on with: `end`, unless it still works. */
+  readonly whileCatching: (end: () => void) => (() => void) | undefined
   /** Its branches get no further result. */
   readonly close: () => void
 }

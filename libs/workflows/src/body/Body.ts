@@ -94,6 +94,8 @@ export class Body {
   exit: Exits.Any | undefined
   /** How its pass has ended. */
   outcome: Outcome | undefined
+  /** Whether its `catch` and `finally` blocks run after an interrupt. */
+  isCatching = false
   /** The steps that it has asked for in this turn. */
   asks = 0
   /** Called if it goes on while its run is stored as suspended. */
@@ -105,8 +107,6 @@ export class Body {
   private readonly slice: Slices.Slice
   /** What the next slice begins with. */
   private next: (() => void) | undefined
-  /** What follows once the body has handled the interrupt of its run. */
-  private afterCatch: (() => void) | undefined
   private seed: string | undefined
   /** The plain timers since its last result. */
   private timers = 0
@@ -154,9 +154,14 @@ export class Body {
     )
   }
 
-  /** Whether its `catch` and `finally` blocks run after an interrupt. */
-  get isCatching(): boolean {
-    return this.afterCatch !== undefined
+  /** Whether it is an async function that has not ended. */
+  get mayCatch(): boolean {
+    return this.driver !== undefined && this.exit === undefined
+  }
+
+  /** What an operator or the workflow has chosen. */
+  get interruptMode(): Format.InterruptMode | undefined {
+    return this.state.journal.interruptMode ?? this.driver?.onInterrupt
   }
 
   /** Takes its first turn. */
@@ -237,6 +242,11 @@ export class Body {
       for (const waiter of waiters) waiter.take(entry.exit!)
     }
     if (parent !== undefined) return take()
+    const { journal, turn } = this.state
+    // An operator may end a `catch` that goes on for ever.
+    if (this.isCatching && (turn.kind === "new" ? journal.interruptMode === "undo" : entry.isThrown === true)) {
+      return this.move(() => (this.host.input({ _tag: "Throw" }), this.endCatching()))
+    }
     const kept = this.kept?.get(key)
     this.kept?.delete(key)
 
@@ -295,17 +305,16 @@ export class Body {
 
   /** Ends the body where it waits, and runs its finalizers. An async function may first get its interrupt as an error. */
   finalize(ending: Ending): void {
-    const { driver, state: { journal, turn } } = this
+    const { turn } = this.state
     const recorded = turn.entry.isThrown === true ? "throw" : "undo"
-    const mode = turn.kind === "new" ? journal.interruptMode ?? driver?.onInterrupt : recorded
-    const finish = (): void => this.runFinalizers(ending)
-    if (ending._tag !== "Interrupt" || this.exit !== undefined || driver === undefined || mode === "undo") {
-      return this.move(finish)
+    const mode = turn.kind === "new" ? this.interruptMode : recorded
+    if (ending._tag !== "Interrupt" || !this.mayCatch || mode === "undo") {
+      return this.move(() => this.runFinalizers(ending))
     }
     this.move(() => {
-      this.afterCatch = finish
+      this.isCatching = true
       this.host.input({ _tag: "Throw" })
-      driver.throwInterrupt(mode === "throw")
+      this.driver!.throwInterrupt(mode === "throw")
     })
   }
 
@@ -340,6 +349,11 @@ export class Body {
     return this.state.last?.entry.position ?? 0
   }
 
+  private endCatching(): void {
+    this.isCatching = false
+    this.runFinalizers({ _tag: "Interrupt" })
+  }
+
   private move(begin: () => void): void {
     this.next = begin
     this.timers = 0
@@ -360,11 +374,8 @@ export class Body {
     if (this.outcome !== undefined) return
     if (surroundings.breach === undefined && this.state.phase._tag !== "Draining") {
       if (this.fibers.hasTasks) return Slices.take(this.slice)
-      if (this.afterCatch !== undefined && !this.driver!.isCatching) {
-        this.next = this.afterCatch
-        this.afterCatch = undefined
-        return Slices.take(this.slice)
-      }
+      if (this.isCatching) this.next = this.driver!.whileCatching(() => this.endCatching())
+      if (this.next !== undefined) return Slices.take(this.slice)
     }
     this.host.input({
       _tag: "Rest",

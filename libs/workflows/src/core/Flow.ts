@@ -65,7 +65,7 @@ const nextResult = (state: State): Step | undefined => {
       if (ended !== undefined) return ended
       continue
     }
-    // An interrupt runs no `catch`, nor does that of a child by its stopping parent.
+    // The body gets the interrupt in the place of an error. It does not get that of a child which its stopping run has interrupted.
     // Once the undoing has begun, the body must add no further compensation.
     const { exit } = step.entry
     const isStopped = state.stops(step) && exit._tag === "Failure" &&

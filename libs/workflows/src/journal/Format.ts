@@ -40,7 +40,7 @@ export interface Entry extends OlderFields {
   readonly seed?: string | undefined
   /** A replay need not take it. */
   readonly isOptional?: true | undefined
-  /** Of the memo that begins the undoing: its turn has thrown the interrupt into the body. */
+  /** Of the memo that begins the undoing: its turn has thrown the interrupt into the body. Of a later result: its turn has ended the body. */
   readonly isThrown?: true | undefined
   /** Of a child: it has lost a race, and no code awaits it. */
   readonly hasLost?: true | undefined
@@ -305,8 +305,9 @@ export const queuedTag = "Queued"
 export const control = {
   interrupt: "Workflow/InterruptSignal",
   interruptNow: "dkv/InterruptNow",
-  /** Its value is an `InterruptMode`. That of `interrupt` may be one too. */
-  interruptMode: "dkv/InterruptMode",
+  /** An operator has chosen this `InterruptMode` after the interrupt. The value of that may be one too. */
+  throw: "dkv/Throw",
+  undo: "dkv/Undo",
   kill: "dkv/Kill",
   restart: "dkv/Restart",
   skip: "dkv/Skip",

@@ -61,8 +61,9 @@ export class Journal {
 
   /** The one that an operator has chosen. */
   get interruptMode(): Format.InterruptMode | undefined {
-    const { exit } = this.events.get(Format.control.interruptMode) ?? this.events.get(Format.control.interrupt) ?? {}
-    return Format.interruptModes.find((mode) => exit?._tag === "Success" && exit.value === mode)
+    const { exit } = this.events.get(Format.control.interrupt) ?? {}
+    const given = exit?._tag === "Success" ? exit.value : undefined
+    return Format.interruptModes.findLast((mode) => given === mode || this.events.has(Format.control[mode]))
   }
 
   /** The places of its open steps in their limits. */

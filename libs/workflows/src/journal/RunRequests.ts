@@ -149,8 +149,8 @@ export const signal = Effect.fnUntraced(
 
 /** The rank in a full store of a run that has this event. */
 export const rankOf = (event: string | undefined): number => {
-  const { interrupt, interruptMode, interruptNow, kill } = Format.control
-  if (event === interruptMode) return ranks.undo
+  const { interrupt, interruptNow, kill } = Format.control
+  if (Format.interruptModes.some((mode) => event === Format.control[mode])) return ranks.undo
   return event === kill ? ranks.control : event === interrupt || event === interruptNow ? ranks.undo : ranks.newWork
 }
 

@@ -8,11 +8,13 @@ import type { Owner } from "../pass/Pass.ts"
 import * as Children from "../steps/Children.ts"
 import { type Loaded } from "./PassOutcomes.ts"
 import type { Write } from "./Writer.ts"
+import * as CutCleanups from "./CutCleanups.ts"
 
 export const of = (
-  { endYouth, journal, rows, shared, writer }: Loaded,
+  loaded: Loaded,
   onResult: () => void
 ): Omit<Owner, "isCrowded"> => {
+  const { endYouth, journal, rows, shared, writer } = loaded
   /** A step may report its progress faster than the store commits. Then only the newest labels are written. */
   let unstored: Edits | undefined
   let isBlocked = journal.head?.status === "blocked"
@@ -92,9 +94,12 @@ export const of = (
         ? Effect.void
         : writer.commit((changes) => rows.setUndoing(changes, { hasCompensations, failure }))
       const awaits = (key: string): boolean => Children.isWanted(body, key)
-      return journal.isInterrupted
-        ? Effect.andThen(writer.flush(), Effect.andThen(Children.interruptAll(shared, journal, awaits), mark))
-        : mark
+      if (!journal.isInterrupted) return mark
+      const stop = Effect.andThen(Children.interruptAll(shared, journal, awaits), mark)
+      return Effect.andThen(
+        writer.flush(),
+        Effect.flatMap(CutCleanups.rescue(loaded, body), (isOver) => isOver ? Effect.void : stop)
+      )
     }
   }
 }

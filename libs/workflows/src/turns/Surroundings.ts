@@ -141,4 +141,4 @@ export const textOf = (line: string | undefined, text: string): string =>
 
 const foreign = "something that does not come from the run, such as a timer, I/O or a shared lock"
 
-const remedy = ". A replay could not repeat that: move it into a step"
+const remedy = ". A replay could not repeat that: move it into a step, or use a sleep of the run"

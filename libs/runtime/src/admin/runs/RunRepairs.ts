@@ -206,10 +206,10 @@ const apply = Effect.fnUntraced(
           )
         }
         if ((yield* send(Format.control.interrupt, mode)) || mode === undefined) return
-        if ((yield* send(Format.control.interruptMode, mode)) || (yield* load(store, which)).interruptMode === mode) {
-          return
+        if (mode === "throw" && (yield* load(store, which)).interruptMode === "undo") {
+          return yield* refused(which, "is interrupted with the mode undo already, and that cannot be taken back")
         }
-        return yield* refused(which, "is interrupted with the other mode already: resume it, or kill it")
+        return void (yield* send(Format.control[mode]))
       }
       case "kill":
         return void (yield* send(Format.control.kill))

@@ -10,7 +10,7 @@ import { Current } from "../../../ui/Current.tsx"
 import { ChangeForm, Field, type Values } from "../../../ui/Form.tsx"
 import { Failure, Name, Notice } from "../../../ui/Parts.tsx"
 import type { ViewProps } from "../Listing.tsx"
-import { Event, eventsOf, fieldsOf, kinds, titleOf, type Verb, verbs } from "./Repairs.tsx"
+import { Event, eventsOf, fieldsOf, kinds, Mode, titleOf, type Verb, verbs } from "./Repairs.tsx"
 import { type Counts, type Run, type Status, StatusBadge, sumOf } from "./Runs.tsx"
 import * as Slices from "./Slices.ts"
 
@@ -157,6 +157,7 @@ const Confirm = (
                 </ul>
                 <p>{kinds[verb].effect}</p>
                 {verb === "signal" && <Event published={eventsOf(props.catalog, onlyNameOf(plan))} />}
+                {verb === "interrupt" && <Mode />}
                 {verb === "skip" && <Field label="Step" name="step" />}
                 {verb === "restart" && (
                   <Field label="From the step" name="from" hint="Without one, from the beginning." isOptional />

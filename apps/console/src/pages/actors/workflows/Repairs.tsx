@@ -80,7 +80,8 @@ export const fieldsOf = (values: Values): object => ({
   value: payloadOf(values),
   repeats: values.repeats === "yes" || undefined,
   from: values.from || undefined,
-  step: values.step
+  step: values.step,
+  mode: values.mode || undefined
 })
 
 type Events = ReadonlyArray<{ readonly name: string; readonly payload?: unknown }>
@@ -125,6 +126,7 @@ export const Repair = (
       run={(values) => change(values).then(() => verb === "purge" && Address.go("workflows", { prefix, name }))}
     >
       <p>{effect}</p>
+      {verb === "interrupt" && <Mode />}
       {verb === "signal" && <Event published={published} waits={step ? [step] : run.waits} />}
       {isFromStep
         ? <input type="hidden" name="from" value={step.name} />
@@ -132,6 +134,14 @@ export const Repair = (
     </Action>
   )
 }
+
+export const Mode = (): JSX.Element => (
+  <Choice
+    label="Its catch and finally blocks"
+    name="mode"
+    options={[["", "As the workflow has chosen"], ["throw", "Run them, and then the undos"], ["undo", "Skip them"]]}
+  />
+)
 
 const Steps = ({ run, verb }: { readonly run: Details; readonly verb: Verb }): JSX.Element => {
   const options = [...new Map(run.steps.filter(isOwn).map((step) => [step.name, nameOf(run, step)]))]

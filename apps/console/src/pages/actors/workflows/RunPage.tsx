@@ -100,7 +100,7 @@ const stoppingOf = ({ hasUndone, status, waits }: Details): string => {
   const awaited = status === "blocked"
     ? "code that can replay the run"
     : status === "paused"
-    ? "you to resume the run"
+    ? "you, because the run is paused"
     : step !== undefined
     ? `the ${step.kind} "${step.name}" to end`
     : hasUndone
