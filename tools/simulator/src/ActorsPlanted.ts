@@ -26,8 +26,8 @@ export const planted: ReadonlyArray<Planted> = [
     name: "ignore a stored result",
     breaks: [rules.twice],
     file: "libs/runtime/src/actors/host/Turn.ts",
-    find: "const result = stored && Client.text(stored.value)",
-    replace: "const result = stored?.version === 0 ? Client.text(stored.value) : undefined"
+    find: "const result = KeyedResults.expect(changes, job, found)",
+    replace: "const result = KeyedResults.expect(changes, job, found)?.match(/^$/)?.[0]"
   },
   {
     name: "let a call overtake a send",

@@ -9,7 +9,7 @@ import { type Message, tag } from "@dkv/shards/storage/encoding/Message"
 import type { Address } from "@dkv/shards/storage/Layout"
 import * as Records from "@dkv/shards/storage/Records"
 import * as Format from "./Format.ts"
-import type { Access } from "./RunRequests.ts"
+import type { Store } from "@dkv/shards/storage/Store"
 
 export const type = "dkv/Undelivered"
 
@@ -34,7 +34,7 @@ type Sent = Pick<Message, "key" | "step"> & ({ name: "emit"; input: Event } | { 
 
 /** The write that sends it. The id of the actor has the name of the workflow, and the key of the run if that is known. */
 export const messageOf = (
-  { nextId, store: { layout } }: Omit<Access, "commits">,
+  { nextId, store: { layout } }: { readonly nextId: () => string; readonly store: Store },
   run: Address,
   runKey: string | undefined,
   message: Sent

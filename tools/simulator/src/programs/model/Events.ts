@@ -38,7 +38,10 @@ const emitted = (run: Facts, event: EventName): Array<Emitted> => [
     value,
     millis: ended.millis
   })),
-  ...byAddress(run.family.flatMap(({ seen }) => seen).filter(isFor(run, event))).map(([first]) => ({
+  // A body goes on after a refusal.
+  ...byAddress(run.hasUndelivered ? [] : run.family.flatMap(({ seen }) => seen).filter(isFor(run, event))).map((
+    [first]
+  ) => ({
     value: first!.address,
     millis: first!.ended.millis
   }))

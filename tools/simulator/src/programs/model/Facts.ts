@@ -165,6 +165,14 @@ export class Facts {
     )
   }
 
+  /** Whether an event for this run is listed as failed. */
+  get hasUndelivered(): boolean {
+    const names = [this.key, this.final?.id ?? this.key]
+    return this.chronicle.log.some(({ text }) =>
+      text.includes("dkv/Undelivered") && names.some((name) => Names.isIn(text, name))
+    )
+  }
+
   firstVisit({ address }: Visit): Visit {
     return this.visits.find((visit) => visit.address === address)!
   }

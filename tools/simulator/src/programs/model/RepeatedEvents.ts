@@ -68,10 +68,10 @@ export function* check(run: Facts): Breaches {
 const sentTo = (run: Facts): Array<Sent> => {
   const { chronicle, family, final, history: { program, requests } } = run
   // An event that a body sends to a finished run is listed as failed. The older release has only warned.
-  const mayBeRefused = chronicle.log.some(({ text }) =>
-    (text.includes("dkv/Undelivered") && Names.isIn(text, run.key)) ||
-    (Names.isIn(text, Names.event(program.number, "Note")) && text.includes("not stored") && text.includes(final!.id))
-  )
+  const mayBeRefused = run.hasUndelivered ||
+    chronicle.log.some(({ text }) =>
+      Names.isIn(text, Names.event(program.number, "Note")) && text.includes("not stored") && text.includes(final!.id)
+    )
   return [
     ...requests.filter(({ action }) => action.run === run.index && action.event === "Note")
       .map(({ begun, ended, value }) => ({ value, begun, accepted: ended?.isOk ? ended : undefined })),

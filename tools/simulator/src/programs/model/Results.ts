@@ -1,8 +1,8 @@
 /** The rules for what a body gets from its operations. Source: `workflows.md`, "Replays". */
-import type { Visit } from "../execution/History.ts"
+import type { Pass, Visit } from "../execution/History.ts"
 import { errorCode } from "../execution/Service.ts"
 import { isLeaf, type Step, opsOf } from "../language/Program.ts"
-import { byAddress, commitMillis, type Facts, jumps, type Seen, titleOf } from "./Facts.ts"
+import { byAddress, commitMillis, type Facts, jumps, type Seen, titleOf, crashes } from "./Facts.ts"
 import { breach, type Breaches } from "./Rules.ts"
 
 /** No handover takes as long. */
@@ -15,11 +15,11 @@ export function* check(run: Facts): Breaches {
   if (run.restarts === 0) {
     for (const visits of byAddress(run.seen)) yield* [...replays(run, visits), ...duration(run, visits[0]!)]
   }
-  const tokens = new Set(
-    run.realPasses.filter((pass) => !run.hasBreach || run.works.some(({ visit }) => visit.pass === pass)).map((
-      { token }
-    ) => token)
-  )
+  // A pause or a crash may drop the first turn, with its default.
+  const mayBeDropped = (pass: Pass): boolean =>
+    (run.hasBreach || run.has(crashes, pass.begun.millis, pass.begun.millis + commitMillis)) &&
+    !run.works.some(({ visit }) => visit.pass === pass)
+  const tokens = new Set(run.realPasses.filter((pass) => !mayBeDropped(pass)).map(({ token }) => token))
   if (tokens.size > 1) {
     yield breach("payload", `the generated default of ${run.key} was ${[...tokens].join(", and then ")}`)
   }

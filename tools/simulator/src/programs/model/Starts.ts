@@ -232,7 +232,7 @@ function* endings({ history: { keys, requests, series, status } }: Key): Breache
     requests.some(({ kind }) => kind === "emit") && /\/(?:Queued|head)\//.test(key) &&
     series.takes === 0
   const left = keys.filter((key) =>
-    (series.isBrief || status === undefined || key.includes("/start/")) && !mayWait(key)
+    (series.isBrief || status === undefined || key.includes("/start/")) && !mayWait(key) && !key.includes("Undelivered")
   )
   if (left.length > 0) yield breach("leftover", `the store still has ${left.join(", ")}`)
 }
