@@ -103,7 +103,7 @@ export const planted: ReadonlyArray<Planted> = [
     name: "erase the fields of a newer program",
     breaks: [rules.fields],
     file: "libs/shards/src/storage/encoding/State.ts",
-    find: "UnknownFields.restore(versions, known, onLoss)",
+    find: "UnknownFields.restore(versions, known, () => isLossy = true)",
     replace: "known"
   },
   {

@@ -99,8 +99,10 @@ it.each([undefined, "throw"] as const)("the jobs in a queue do not begin, with t
         run.step(name, () => Promise.reject(new Error("down")), { retry: { delay: "1 hour" } })
       return Promise[join as "all"](["a", "b", "c", "d", "e"].map((name) => limit(() => ship(name))))
     }
-    expect(await interrupted(code, mode)).toMatchObject({ done: "unbook", status: "failed" })
-    expect(lines.join()).not.toMatch(/"(undo: )?[cde]"/)
+    // A function that has not ended may await a cleanup in that queue.
+    const expected = join === "all" ? { done: "unbook", status: "failed" } : { done: "", status: "paused" }
+    expect(await interrupted(code, mode)).toMatchObject(expected)
+    expect(lines.filter((line) => line.includes("has failed")).join()).not.toMatch(/"(undo: )?[cde]"/)
   }
 })
 
@@ -121,7 +123,7 @@ it.each(
     ["a step", "throw", "failed", "work unlock log unwork"],
     ["a step", "undo", "failed", "work unwork"],
     ["a child", "throw", "failed", "work unlock log unwork"],
-    ["a step after run.undo", "throw", "paused", "work"]
+    ["a step after run.undo", "throw", "failed", "work unlock log back unwork"]
   ] as const
 )("an interrupt during a step, whose finally has %s, with the mode %s", async (kind, onInterrupt, status, expected) => {
   const done: Array<string> = []
@@ -138,7 +140,7 @@ it.each(
         await run.step("work", () => (done.push("work"), begun.resolve(), released.promise), {
           undo: () => void done.push("unwork")
         })
-        if (kind === "a step after run.undo") run.undo(() => {})
+        if (kind === "a step after run.undo") run.undo(() => run.step("back", () => void done.push("back")))
       } finally {
         await (kind === "a child" ? run.execute(Unlock, {}) : run.step("unlock", () => void done.push("unlock")))
         await run.step("log", () => void done.push("log"))
@@ -154,6 +156,29 @@ it.each(
   released.resolve()
   await app.skip("1 minute")
   expect([(await app.workflows.show(Flow, "a")).status, done.join(" ")]).toEqual([status, expected])
+})
+
+it("a loop that catches gets the result of a step that works at the interrupt, and pays nobody twice", async () => {
+  const paid: Array<string> = []
+  const [begun, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  const Flow = workflow("Flow", {
+    key: () => "a",
+    onInterrupt: "throw",
+    async run(run) {
+      for (const open = ["ann", "bob"]; open.length > 0;) {
+        const pay = () => (paid.push(open[0]!), begun.resolve(), released.promise)
+        await run.step("pay", pay).then(() => open.shift(), () => {})
+      }
+    }
+  })
+  const app = await open({ workflows: [Flow], patience: 100 })
+  await app.start(Flow, {})
+  await begun.promise
+  await app.workflows.repair(Flow, "a", { action: "interrupt" })
+  await app.skip("1 second")
+  released.resolve()
+  await app.skip("1 minute")
+  expect(paid).toEqual(["ann", "bob"])
 })
 
 it("an operator ends a catch that goes on for ever", async () => {

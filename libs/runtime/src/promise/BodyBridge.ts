@@ -53,6 +53,11 @@ export class BodyBridge extends Bridge implements AsyncDriver {
     return this.ownLostEvents?.onRest()
   }
 
+  lineOf(digest: string | undefined): string | undefined {
+    const operation = this.open.values().find(({ source }) => source !== undefined && source === digest)
+    return operation && this.awaits.lineOf(operation)
+  }
+
   hasUsed(event: string): boolean {
     return this.lostEvents.hasUsed(event)
   }

@@ -12,6 +12,7 @@ import { OnError } from "@dkv/workflows/body/Errors"
 import * as Exits from "@dkv/workflows/journal/Exits"
 import { textOf } from "@dkv/workflows/turns/Surroundings"
 import type { OperationPromise } from "./OperationPromise.ts"
+import { choiceOfMode } from "@dkv/workflows/body/AsyncDriver"
 
 /** The name is that of the web's standard, so libraries do not retry it. Source: DOM Standard, "Aborting ongoing activities". */
 class Interrupted extends Error {
@@ -46,32 +47,33 @@ export class Interrupt {
     this.sources = new Set([...recorded.map(({ digest }) => digest), ...rejected.map(({ source }) => source)])
   }
 
-  /** The function has gone as far as it can. */
-  next(): { readonly isOpen: boolean; readonly queued: ReadonlyArray<OperationPromise<unknown>> } {
-    const queued = this.queuedJobs()
-    return { queued, isOpen: queued.length > 0 || this.isOpen() }
-  }
-
   /**
-   * The jobs that a queue has started since. It takes each rejection as the sign for the next one, which must get the interrupt too:
+   * The function has gone as far as it can. A queue takes each rejection as the sign to start its next job. Once the function has ended,
+   * those jobs get the interrupt too:
    *
    *     In `Promise.all(items.map((item) => limit(() => run.step(…))))`, no `catch` has asked for those steps.
    */
-  private queuedJobs(): Array<OperationPromise<unknown>> {
-    return [...this.asked].flatMap(([operation, place]) =>
-      operation.source !== undefined && this.sources.has(operation.source) && CallSites.isCalledByPackage(place)
-        ? [operation]
-        : []
+  next(): { readonly isOpen: boolean; readonly queued: ReadonlyArray<OperationPromise<unknown>> } {
+    const queued = [...this.asked.keys()].filter((one) =>
+      this.hasEnded && one.source !== undefined && this.mayBeJob(one)
     )
+    return { queued, isOpen: queued.length > 0 || this.isOpen() }
+  }
+
+  /** Whether a package has started it, and the function may have asked for such work before. */
+  private mayBeJob(operation: OperationPromise<unknown>): boolean {
+    const { kind, source } = operation
+    return kind !== "wait" && (source === undefined || this.sources.has(source)) &&
+      CallSites.isCalledByPackage(this.asked.get(operation)!)
   }
 
   /** Whether the undos must still wait. After the end of the function, they wait only for the work of its branches. */
   private isOpen(): boolean {
     for (const [operation, place] of this.asked) {
-      if (!this.mayAsk) return this.pause(place, `asks for ${titleOf(operation)}`, choice)
-      const isUnsure = operation.source === undefined && operation.kind !== "wait" &&
-        this.body.state.turn.kind === "new"
-      if (isUnsure && CallSites.isCalledByPackage(place)) return this.pause(place, "asks for more work", ofQueue)
+      const isUnsure = this.body.state.turn.kind === "new" && this.mayBeJob(operation)
+      if (isUnsure || !this.mayAsk) {
+        return this.pause(place, `asks for ${titleOf(operation)}`, isUnsure ? ofQueue : choiceOfMode)
+      }
     }
     return this.asked.keys().some(({ isWanted, kind }) => kind !== "wait" || (isWanted && !this.hasEnded))
   }
@@ -92,7 +94,7 @@ export class Interrupt {
   }
 
   onUndo(): void {
-    if (!this.mayAsk) this.pause(CallSites.capture(undefined, depth), "adds a compensation", choice)
+    if (!this.mayAsk) this.pause(CallSites.capture(undefined, depth), "adds a compensation", choiceOfMode)
   }
 
   /** A bug may have kept a cleanup from its step. */
@@ -106,7 +108,7 @@ export class Interrupt {
     if (!isBug || isInterrupt(error) || turn.kind !== "new") return
     const place = { stack: Predicate.hasProperty(error, "stack") ? error.stack : "" }
     if (this.mayAsk) body.pause(error)
-    else this.pause(place, `dies (${Exits.reasonOf(exit.cause)})`, choice)
+    else this.pause(place, `dies (${Exits.reasonOf(exit.cause)})`, choiceOfMode)
   }
 
   private pause(place: CallSites.Place, what: string, remedy: string): true {
@@ -122,9 +124,6 @@ const depth = 40
 const titleOf = ({ kind, name }: OperationPromise<unknown>): string =>
   name !== undefined ? `the step "${name}"` : kind === "wait" ? "a sleep or a wait" : "more work"
 
-const choice =
-  `To run that catch or finally, give the workflow onInterrupt: "throw". To run only its undos, write "undo". ` +
-  "For this run, call dkvctl workflows interrupt with --mode throw or --mode undo"
-
-const ofQueue = "A queue has started that, so it may be no cleanup: put the calls of its jobs into steps, or write " +
+const ofQueue =
+  "A queue has started that, so it may be a cleanup or a job that was waiting. Put cleanups into undos, and write " +
   `onInterrupt: "undo". For this run, call dkvctl workflows interrupt with --mode undo`

@@ -14,6 +14,12 @@ export interface AsyncDriver {
   readonly throwInterrupt: (mayAsk: boolean) => void
   /** It has gone as far as it can after that. Returns what its turn goes on with: `end`, unless it still works. */
   readonly whileCatching: (end: () => void) => (() => void) | undefined
+  /** Where it has asked for the open step with this digest, if that is known. */
+  readonly lineOf: (digest: string | undefined) => string | undefined
   /** Its branches get no further result. */
   readonly close: () => void
 }
+
+export const choiceOfMode: string =
+  `To run that code, give the workflow onInterrupt: "throw". To run only its undos, write "undo". ` +
+  "For this run, call dkvctl workflows interrupt with --mode throw or --mode undo"

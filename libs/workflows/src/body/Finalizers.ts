@@ -20,11 +20,6 @@ export class Finalizers {
     return !this.all.some(isUsed)
   }
 
-  /** Whether the body has added a compensation after the result at this position, or after a later one. */
-  hasSince(position: number): boolean {
-    return this.all.some((one) => isUsed(one) && typeof one.origin === "number" && one.origin >= position)
-  }
-
   /** The scope for the next finalizer. */
   scope(origin: number): Scope.Closeable {
     const last = this.all.at(-1)

@@ -39,7 +39,7 @@ export const end = (state: State, step: Step, attempted?: Attempted): void => {
     state.steps.move(step, "working")
     return state.act({ _tag: "Release", step, attempted: { _tag: "Parked" } })
   }
-  const mayHaveEffect = outlastsBody && (step.isInDoubt || (attempted ?? entry.attempts) !== undefined)
+  const mayHaveEffect = outlastsBody && (step.isInDoubt || attempted?._tag === "Error" || entry.attempts !== undefined)
   if (mayHaveEffect && abortedBy === "run" && step.request.policy!.atEnd === "pause") {
     // The run pauses before its undoing, also in a later pass.
     const attempts = entry.attempts ?? { count: 0, key: state.keyOf(step) }

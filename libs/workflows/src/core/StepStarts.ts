@@ -25,6 +25,7 @@ export const onAsk = (state: State, { isProtected, parent, request }: Extract<In
   state.dropped.delete(step)
   step.isRepeat = isRepeat && earlier === undefined
   step.isProtected = (step.isAwaited && step.isProtected) || (isProtected && (request.wait?.isBrief ?? !request.wait))
+  step.isProtected ||= step.entry.isSpared === true
   step.isAwaited = true
   if (step.entry.exit !== undefined) {
     if (step.state === "done" || step.state === "parked") Results.offer(state, step)

@@ -42,6 +42,8 @@ export interface Entry extends OlderFields {
   readonly isOptional?: true | undefined
   /** Of the memo that begins the undoing: its turn has thrown the interrupt into the body. Of a later result: its turn has ended the body. */
   readonly isThrown?: true | undefined
+  /** It runs although its run is interrupted. See `owner/CutCleanups.ts`. */
+  readonly isSpared?: true | undefined
   /** Of a child: it has lost a race, and no code awaits it. */
   readonly hasLost?: true | undefined
   /** The body has stopped waiting for it, and it was cut off. */

@@ -3,41 +3,44 @@
  *
  *     In `try { await work } finally { await unlock }`, the interrupt comes during `work`. The body then waits for `unlock`.
  *
- * A replay shows that. It throws the interrupt in the place of those results, and the body asks for the same step. The run then takes
- * those results back, so that its next pass throws the interrupt there too. Their steps are still undone.
+ * A dry replay shows that. It throws the interrupt in the place of that result, and the body asks for the same step. With the mode `throw`,
+ * that step is _spared_, and runs as usual. The next dry replay has its real result, and so finds the second step of the block.
  */
 import { Effect } from "effect"
+import { choiceOfMode } from "../body/AsyncDriver.ts"
 import type { Body } from "../body/Body.ts"
-import { withoutNumber } from "../core/Numbering.ts"
+import { nameOf, Numbering, withoutNumber } from "../core/Numbering.ts"
 import { type Step, titleOf } from "../core/Step.ts"
-import * as Exits from "../journal/Exits.ts"
 import * as Format from "../journal/Format.ts"
 import { Journal } from "../journal/Journal.ts"
 import * as DryRun from "../pass/DryRun.ts"
 import { again } from "../pass/Pass.ts"
+import { textOf } from "../turns/Surroundings.ts"
 import type { Loaded } from "./PassOutcomes.ts"
 
 /** Comes before the undoing. Returns true if it has ended the pass. */
-export const rescue = Effect.fnUntraced(function*({ journal, rows, writer }: Loaded, body: Body) {
+export const spare = Effect.fnUntraced(function*({ journal, rows, writer }: Loaded, body: Body) {
   if (journal.isUndoing || !body.mayCatch || body.interruptMode === "undo") return false
   const cut = body.state.steps.in.parked.values().filter((step) => isCut(journal, step)).toArray()
   if (cut.length === 0) return false
-  const from = cut.reduce((first, { entry }) => Math.min(first, entry.turn!), Infinity)
-  const later = journal.inOrder.filter(({ position = 0, turn = 0 }) => Math.max(position, turn) >= from)
-  const { open } = yield* DryRun.run(body.dependencies.definition, thrownEarlier(journal, later))
-  const asked = new Set(open.map(nameOf))
-  const cleanup = cut.find(({ entry }) => asked.has(nameOf(entry)))
-  if (cleanup === undefined || journal.head?.excused?.includes(cleanup.key) === true) return false
-  if (body.finalizers.hasSince(from)) {
-    body.pause(new Error(`${titleOf(cleanup)} ${unreachable}`), cleanup.key)
+  const spared = journal.inOrder.filter(({ isSpared }) => isSpared)
+  const from = [...spared, ...cut.map(({ entry }) => entry)].reduce(
+    (first, { turn = first }) => Math.min(first, turn),
+    Infinity
+  )
+  const { open } = yield* DryRun.run(body.dependencies.definition, thrownAt(journal, from))
+  const asked = new Set(open.map(workOf))
+  const cleanups = cut.filter(({ entry }) => asked.has(workOf(entry)))
+  if (cleanups.length === 0) return false
+  if (body.interruptMode === undefined) {
+    const text = `has come to ${
+      titleOf(cleanups[0]!)
+    } after its interrupt, in a finally or behind a catch. ${choiceOfMode}`
+    body.pause(new Error(textOf(body.driver!.lineOf(cleanups[0]!.request.digest), text)))
     return true
   }
-  // The last one goes first, so a crash leaves a journal that fits the code.
-  for (const entry of later.toReversed()) {
-    writer.add({
-      fill: (changes) =>
-        isUnbegunChild(entry) ? rows.removeEntry(changes, entry) : rows.putEntry(changes, withheld(entry, from))
-    })
+  for (const { entry } of cleanups) {
+    writer.add({ fill: (changes) => rows.putEntry(changes, { ...entry, isSpared: true }) })
   }
   yield* writer.flush()
   body.host.input(again)
@@ -45,37 +48,32 @@ export const rescue = Effect.fnUntraced(function*({ journal, rows, writer }: Loa
 })
 
 /** Whether the body has asked for this step after a result, and the interrupt has kept it from beginning. */
-const isCut = ({ entries }: Journal, { entry, isAwaited, key, parent, request }: Step): boolean =>
-  isAwaited && parent === undefined && request.wait === undefined && (entry.turn ?? 0) > 0 &&
-  (!entries.has(key) || isUnbegunChild(entry))
+const isCut = ({ entries }: Journal, { entry, isAwaited, key, request }: Step): boolean =>
+  isAwaited && request.wait === undefined && (entry.turn ?? 0) > 0 && entry.isSpared !== true &&
+  (!entries.has(key) || (entry.kind === "child" && (entry.child ?? entry.exit) === undefined))
 
-const isUnbegunChild = ({ child, exit, kind }: Format.Entry): boolean =>
-  kind === "child" && (child ?? exit) === undefined
-
-const withheld = ({ draws: _1, next: _2, position: _3, ...entry }: Format.Entry, from: number): Format.Entry => ({
-  ...entry,
-  ...entry.exit !== undefined && { isLate: true },
-  ...(entry.turn ?? 0) >= from && { isOptional: true, turn: undefined }
-})
-
-/** A copy of the journal, in which the body gets its interrupt in the place of these entries. */
-const thrownEarlier = (journal: Journal, later: ReadonlyArray<Format.Entry>): Journal => {
+/** A copy of the journal, in which the body gets its interrupt in the place of the result at this position. */
+const thrownAt = (journal: Journal, position: number): Journal => {
   const copy = new Journal(journal.revision)
-  const interrupt = journal.events.get(Format.control.interrupt)!
+  const numbering = new Numbering()
   copy.start = journal.start
   copy.head = { status: "running", ...journal.head, undoing: { hasCompensations: true } }
-  for (const entry of journal.entries.values()) copy.set(entry)
-  for (const entry of later) {
-    if (isUnbegunChild(entry)) copy.entries.delete(Format.keyOf(entry))
-    else copy.set(withheld(entry, later[0]!.position!))
-  }
   for (const [name, event] of journal.events) copy.events.set(name, event)
-  copy.events.set(Format.control.interrupt, { ...interrupt, exit: Exits.success("throw") })
+  copy.events.set(Format.control.throw, journal.events.get(Format.control.interrupt)!)
+  copy.set({ ...Format.memo(Format.turnMemos.undo, 0, { position }), isThrown: true, isUndo: true })
+  for (const entry of journal.inOrder) {
+    const { exit, kind } = entry
+    if (entry.isSpared && exit !== undefined) {
+      const name = `undo: ${withoutNumber(entry.name)}`
+      const own = kind === "child" ? entry.name : nameOf(name, numbering.next({ kind, name }))
+      copy.set({ ...Format.loosened(entry), name: own, digest: undefined, isUndo: true })
+    } else if ((entry.turn ?? 0) < position) {
+      copy.set(
+        (entry.position ?? 0) < position ? entry : { ...entry, isLate: true, next: undefined, position: undefined }
+      )
+    }
+  }
   return copy
 }
 
-const nameOf = ({ kind, name }: Format.Entry): string => `${kind}/${withoutNumber(name).replace(/^undo: /, "")}`
-
-const unreachable =
-  "is in a finally or behind a catch, but the interrupt has come while the step before it worked, and that has " +
-  "added a compensation. Do its work by hand, and resume the run. In the code, put that cleanup into run.undo too"
+const workOf = ({ kind, name }: Format.Entry): string => `${kind}/${withoutNumber(name).replace(/^undo: /, "")}`

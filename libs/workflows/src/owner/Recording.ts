@@ -98,7 +98,7 @@ export const of = (
       const stop = Effect.andThen(Children.interruptAll(shared, journal, awaits), mark)
       return Effect.andThen(
         writer.flush(),
-        Effect.flatMap(CutCleanups.rescue(loaded, body), (isOver) => isOver ? Effect.void : stop)
+        Effect.flatMap(CutCleanups.spare(loaded, body), (isOver) => isOver ? Effect.void : stop)
       )
     }
   }

@@ -46,12 +46,12 @@ export const of = (journal: Journal): string | undefined => {
 
 const ofBug = "Deploy a fix for this error, and then resume the run. Its finished steps do not run again."
 
-const ofPause = ({ head, inOrder, isUndoing }: Journal): string => {
+const ofPause = ({ head, inOrder, isInterrupted }: Journal): string => {
   const { reason = "", unreached } = head!
   if (unreached !== undefined) {
     return "Check that work, and undo it by hand if it has taken effect. Then resume the run: it goes on without that undo."
   }
-  if (isUndoing && reason.includes("onInterrupt")) {
+  if (isInterrupted && reason.includes("onInterrupt")) {
     return "Interrupt the run again, and choose whether its catch and finally blocks run. " +
       "The option onInterrupt of its workflow chooses for later runs."
   }

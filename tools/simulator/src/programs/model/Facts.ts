@@ -142,10 +142,8 @@ export class Facts {
 
   get mayPause(): boolean {
     return this.pausesAtBug || this.mistakes.length > 0 || this.hasFailedUndo ||
-      this.works.some(({ step }) =>
-        step.trouble === "breaks and pauses" || step.trouble === "ends its process" ||
-        (step.isInterruptible === true && step.undo !== undefined)
-      )
+      this.works.some(({ step }) => step.trouble === "breaks and pauses" || step.trouble === "ends its process") ||
+      this.visits.some(({ op }) => op.kind === "step" && op.isInterruptible === true && op.undo !== undefined)
   }
 
   /** From this time on, an operator or a parent may have stopped the run. */
