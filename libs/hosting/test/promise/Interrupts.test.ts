@@ -96,7 +96,7 @@ it.each([undefined, "throw"] as const)("the jobs in a queue do not begin, with t
     const code: Code = (run) => {
       const limit = pLimit(2)
       const ship = (name: string) =>
-        run.step(name, () => Promise.reject(new Error("down")), { retry: { delay: "1 hour" } })
+        run.step(name, () => Promise.reject(new Error("down")), { retry: { delay: "1 hour" }, interruptible: true })
       return Promise[join as "all"](["a", "b", "c", "d", "e"].map((name) => limit(() => ship(name))))
     }
     // A function that has not ended may await a cleanup in that queue.
@@ -188,6 +188,14 @@ it("an operator ends a catch that goes on for ever", async () => {
   const { after, done } = await interrupted(code, "throw")
   expect(done).toBe("bill")
   expect(await after({ action: "interrupt", mode: "undo" })).toMatchObject({ done: "bill unbook", status: "failed" })
+})
+
+it("a step in its backoff may have taken effect, so the undos wait for a resume", async () => {
+  const { after, done, error } = await interrupted((run) =>
+    run.step("payout", () => Promise.reject(new Error("no answer")))
+  )
+  expect([done, error]).toEqual(["", expect.stringContaining(`the step "payout" has no result`)])
+  expect(await after({ action: "resume" })).toMatchObject({ done: "unbook", status: "failed" })
 })
 
 it("a body that goes on after its interrupt is still undone, with its later steps", async () => {

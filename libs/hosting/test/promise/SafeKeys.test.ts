@@ -5,7 +5,7 @@ import { randomUUID } from "node:crypto"
 import { beforeEach, expect, it, vi } from "vitest"
 import { z } from "zod"
 import { event, Failure, workflow, type WorkflowRun } from "../../src/promise.ts"
-import { flowOf, open } from "./Programs.ts"
+import { flowOf, open, Go } from "./Programs.ts"
 import { Actors } from "../../src/index.ts"
 
 beforeEach(() => {
@@ -158,4 +158,20 @@ it.each([
   await app.start(Plan, { id: "a", month: 1 })
   await app.skip("1 week")
   expect((await app.workflows.show(Plan, "a")).status).toBe(status)
+})
+
+it("a second event over HTTP is refused if it has another key, also with the same value", async () => {
+  const Flow = flowOf((run) => run.wait(Go))
+  const app = await open({ workflows: [Flow], expose: [{ workflow: Flow, events: [Go] }] })
+  const post = async (key: string): Promise<number> => {
+    const request = new Request("http://localhost/emit/Flow/a/Go", {
+      method: "POST",
+      headers: { "idempotency-key": key }
+    })
+    return (await app.fetch(request, { authorize: "public" })).status
+  }
+  await app.start(Flow, { id: "a" })
+  const first = await post("one")
+  await app.execute(Flow, { id: "a" })
+  expect([first, await post("one"), await post("two")]).toEqual([202, 202, 409])
 })

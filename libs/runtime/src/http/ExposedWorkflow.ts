@@ -27,6 +27,7 @@ import { ActorError } from "@dkv/shards/base/errors/ActorError"
 import * as StartWithOptions from "@dkv/workflows/starts/StartWithOptions"
 import type { Options } from "@dkv/workflows/starts/StartRequests"
 import * as FirstPayload from "@dkv/workflows/journal/FirstPayload"
+import * as IdempotencyReceipts from "@dkv/workflows/journal/IdempotencyReceipts"
 
 export interface ExposedWorkflow {
   readonly entry: Catalog.Workflow
@@ -193,7 +194,7 @@ const queue = Effect.fnUntraced(
 
 const codes = { Ended: "aborted", Duplicate: "aborted", Full: "unavailable", TooLarge: "too_large" } as const
 
-/** The same event with the same value succeeds again, so a sender can repeat it. */
+/** A sender can repeat an event: with its idempotency key, or without one with the same value. */
 const emit = (
   run: RunQueries.Lookup,
   event: string,
@@ -208,6 +209,10 @@ const emit = (
       Effect.fnUntraced(function*(refusal: Failure) {
         const { store } = yield* Actors
         const { address } = (yield* RunQueries.find(store, run)).start.envelope
+        if (idempotencyKey !== undefined) {
+          const { exists } = yield* IdempotencyReceipts.read(store, address, event, { idempotencyKey })
+          return exists ? undefined : yield* refusal
+        }
         const stored = Option.getOrUndefined(yield* store.client.get(store.layout.keyed(address, "deferred", event)))
         const first = stored && Records.decode<Format.Row>(stored).envelope.payload as Format.Event
         if (!isDeepStrictEqual(first?.exit, Exits.success(value))) return yield* refusal

@@ -172,6 +172,15 @@ export const isUnknown = ({ entry: { attempts, exit }, request }: Step): boolean
   attempts?.error !== undefined &&
   attempts.hasNoEffect !== true
 
+/** The same for a step without an undo that would get further attempts. After its last one, an operator has been told of it. */
+export const isCutInBackoff = (
+  { entry: { attempts, exit }, isAwaited, request: { hasLost, outlastsBody, policy } }: Step
+): boolean =>
+  isAwaited && outlastsBody !== true && policy?.atEnd === "pause" && policy.isInterruptible !== true &&
+  exit === undefined &&
+  attempts?.error !== undefined && attempts.series !== undefined && attempts.hasNoEffect !== true &&
+  hasLost?.() !== true
+
 const giveUp = (state: State, step: Step): void => {
   state.steps.move(step, "parked")
   if (step.entry.ticket !== undefined) state.act({ _tag: "Cut", step })

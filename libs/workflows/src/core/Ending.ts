@@ -83,20 +83,35 @@ export const settle = (state: State, { end }: In<"Stopping">): boolean => {
 /** Without an `end`, the body is cut off where it waits. */
 export const finalize = (state: State, end: BodyEnd | undefined): void => {
   const ending = endingOf(state, end)
-  if (Cleanup.giveUp(state) || pausesAtUnknown(state) || (isUndone(ending) && LateResults.deliverNext(state))) return
+  if (Cleanup.giveUp(state) || pausesAtUnknown(state, ending) || (isUndone(ending) && LateResults.deliverNext(state))) {
+    return
+  }
   const marking = state.phase = { _tag: "Marking", ending }
   if (!isUndone(ending) || state.journal.isUndoing) onMarked(state, marking)
   else state.act({ _tag: "MarkUndoing", failure: ending._tag === "Failure" ? ending.exit : undefined })
 }
 
-/** A step without a result may have taken effect, but its undo needs that result. */
-const pausesAtUnknown = (state: State): boolean => {
-  if (state.journal.isUndoing || state.late !== undefined) return false
-  const unknown = state.steps.in.parked.values().filter(Attempts.isUnknown).toArray()
-  const error = unknown[0]?.entry.attempts!.error
-  const text =
-    `has no result after its last attempt, so it cannot be undone: ${error}. If it has taken effect, undo it by hand`
-  return Pauses.atUnreached(state, unknown, text)
+/**
+ * A step without a result may have taken effect, but its undo needs that result. One without an undo may spoil the others:
+ *
+ *     The bank's answer to "payout" is lost, and the run is interrupted before the next attempt. The wallet must not get its money back.
+ */
+const pausesAtUnknown = (state: State, ending: Ending): boolean => {
+  const { journal, steps } = state
+  if (journal.isUndoing || state.late !== undefined) return false
+  const unknown = steps.in.parked.values().filter(Attempts.isUnknown).toArray()
+  const text = (step: Step | undefined): string =>
+    `has no result after its last attempt, so it cannot be undone: ${
+      step?.entry.attempts!.error
+    }. If it has taken effect, undo it by hand`
+  const cut = ending._tag === "Interrupt" ? steps.in.parked.values().filter(Attempts.isCutInBackoff).toArray() : []
+  // After an error, the step may be the cleanup of a `catch`.
+  const matters = cut.length > 0 &&
+    (state.hasFinalizers() ||
+      journal.entries.values().some(({ exit, next }) => exit?._tag === "Failure" && next !== undefined))
+  if (matters) return Pauses.atUnreached(state, [...unknown, ...cut], text(unknown[0] ?? cut[0]))
+  for (const step of cut) state.act({ _tag: "Warn", step, text: text(step), isLoss: true })
+  return Pauses.atUnreached(state, unknown, text(unknown[0]))
 }
 
 export const isUndone = ({ _tag }: Ending): boolean => _tag !== "Success" && _tag !== "Continue"

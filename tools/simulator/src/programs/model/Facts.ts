@@ -143,7 +143,15 @@ export class Facts {
   get mayPause(): boolean {
     return this.pausesAtBug || this.mistakes.length > 0 || this.hasFailedUndo ||
       this.works.some(({ step }) => step.trouble === "breaks and pauses" || step.trouble === "ends its process") ||
-      this.visits.some(({ op }) => op.kind === "step" && op.isInterruptible === true && op.undo !== undefined)
+      this.visits.some(({ op }) => op.kind === "step" && op.isInterruptible === true && op.undo !== undefined) ||
+      this.chronicle.log.some(({ text }) => this.isOfUnknownStep(text))
+  }
+
+  /** Whether this is a pause at an interrupt, for a step whose attempt has failed or may have been lost. */
+  isOfUnknownStep(text: string): boolean {
+    return text.includes(`"${this.key}" is paused`) && text.includes("has no result after its last attempt") &&
+      this.stopMillis < Infinity &&
+      (this.has(crashes) || this.works.some(({ ended }) => ended?.how !== "returned" && ended?.how !== "declined"))
   }
 
   /** From this time on, an operator or a parent may have stopped the run. */

@@ -25,7 +25,7 @@ const notInFixture: ReadonlyArray<string> = [
   "Format.Row.isInDoubt",
   "Records.Finished.revision",
   "Spans.Trace.traceState",
-  "dkv/Dropped/",
+
   "dkv/InterruptNow",
   // It is the name of a call, and is never stored.
   "dkv/DirectStart",
@@ -60,6 +60,19 @@ const addedLater: ReadonlyArray<string> = [
   "Records.Finished.ticks",
   "Records.Notice.remedy",
   "Records.Notice.status=\"paused\"",
+  "Format.Entry.hasLost",
+  "Format.Entry.isSpared",
+  "Format.Entry.isThrown",
+  "Format.Row.inherited",
+  "Message.Attempt.followsOther",
+  "Message.Attempt.id",
+  "Message.Attempt.isChosen",
+  "Message.Attempt.mark",
+  "Message.Message.attempt",
+  "Message.Outcome.markedBy",
+  "dkv/Throw",
+  "dkv/Undo",
+  "throw",
   "dkv/Retry",
   "dkv/Stray/",
   "dkv/seed"
