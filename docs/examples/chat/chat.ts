@@ -28,6 +28,7 @@ export const Chat = workflow("Chat", {
   payload: z.object({ id: Id, history: History.default([]) }),
   key: ({ id }) => id,
   streams: [Transcript],
+  onInterrupt: "undo", // Its catch is for a failed answer, and not for a cancel.
   async run(run, { history, id }): Promise<void> {
     const message = await run.wait(Message) // Further messages stay unread until their turn.
     await run.append(Transcript, { kind: "message", ...message })

@@ -41,6 +41,7 @@ export const Turn = workflow("Turn", {
   key: ({ number, user }: { user: string; number: number; messages: Array<Message> }) => `${user}/${number}`,
   labels: ({ user }) => ({ user }),
   streams: [Chunks],
+  onInterrupt: "undo", // Its catch blocks are for a failed model or tool, and not for a cancel.
   async run(run, { messages, user }): Promise<void> {
     const answer = await runAgent(run, agent, user, messages)
     await run.call(Chat, user).addAnswer(answer)
