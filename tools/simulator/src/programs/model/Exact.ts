@@ -21,17 +21,20 @@ function* draws(run: Facts): Breaches {
   for (const { begun, visit } of run.works) {
     const other = run.visits.find((one) =>
       one.address === visit.address && one.begun.order > begun.order && one.drawn !== visit.drawn &&
-      one.pass.release === visit.pass.release
+      one.pass.release === visit.pass.release &&
+      (!mayBeWoken(one.pass) || run.works.some((work) => work.visit.pass === one.pass))
     )
     if (other !== undefined) yield breach("exact", `${titleOf(visit)} has got ${visit.drawn}, and then ${other.drawn}`)
   }
 }
 
-/** Code that a foreign promise has woken is outside of the turns, up to its next operation. */
+/** Code that a foreign promise has woken is outside of the turns, up to its next operation. The run then pauses. */
+const mayBeWoken = ({ visits }: Pass): boolean =>
+  visits.some(({ op }) => op.kind === "busy" || (op.kind === "compensated" && op.hasGap))
+
 function* requests({ history, index }: Facts): Breaches {
-  for (const visit of history.fetched.filter(({ pass }) => pass.run === index)) {
-    const isWoken = visit.pass.visits.some(({ op }) => op.kind === "busy" || (op.kind === "compensated" && op.hasGap))
-    if (!isWoken) yield breach("exact", `${titleOf(visit)} was sent`)
+  for (const visit of history.fetched.filter(({ pass }) => pass.run === index && !mayBeWoken(pass))) {
+    yield breach("exact", `${titleOf(visit)} was sent`)
   }
 }
 

@@ -70,9 +70,13 @@ function* repeats(run: Facts, works: ReadonlyArray<Work>): Breaches {
     if (ended?.how === "threw" && step.trouble === "asks for a pause" && undoes === undefined) {
       const isLost = run.has(crashes, ended.millis, ended.millis + commitMillis)
       // A step that the body no longer awaits has its last attempts soon, so that its undo can begin.
-      const mayBeUnwanted = isInParallel(visit) || run.stopMillis < again
+      // A resume ends the pause too.
+      const mayBeHurried = isInParallel(visit) || run.stopMillis < again ||
+        run.accepted("resume").some((resume) =>
+          resume.begun.millis < again && resume.ended.millis + commitMillis > begun.millis
+        )
       if (
-        again < ended.millis + Service.pauseMillis - skewMillis && !isLost && !mayBeUnwanted &&
+        again < ended.millis + Service.pauseMillis - skewMillis && !isLost && !mayBeHurried &&
         !run.has(jumps, begun.millis, again)
       ) {
         yield breach("retryAfter", `${title} has worked again after ${Math.round(again - ended.millis)} ms`)
