@@ -3,7 +3,7 @@ import { isFinished, type Moment, type Visit } from "../execution/History.ts"
 import * as Names from "../language/Names.ts"
 import { bareWaitOf, mayTake } from "../language/Program.ts"
 import { hasMissed, isFor, valueOf } from "./Events.ts"
-import { ancestorsOf, byAddress, type Facts, titleOf, jumps } from "./Facts.ts"
+import { ancestorsOf, byAddress, type Facts, titleOf, jumps, commitMillis, crashes } from "./Facts.ts"
 import { breach, type Breaches } from "./Rules.ts"
 
 /** Its commit lies between its two moments. */
@@ -22,8 +22,14 @@ export function* check(run: Facts): Breaches {
   const recorded = run.final.steps.flatMap(({ kind, value }) => kind === "event" ? value ?? [] : [])
   const takers = waits.filter((wait) => sent.some(({ value }) => value === valueOf(wait)))
     .sort((one, other) => one.ended!.order - other.ended!.order)
+  // A crash has come before the commit of its turn, and the next pass has not taken the event again.
+  const isDropped = (wait: Visit): boolean =>
+    unread.includes(valueOf(wait)) && !recorded.includes(valueOf(wait)!) &&
+    run.has(crashes, wait.ended!.millis, wait.ended!.millis + commitMillis)
   // A restart gives the events of its round back, and a breach that of its turn. So only the journal shows who has them in the end.
-  const taken = run.restarts > 0 || run.hasBreach ? recorded : byAddress(takers).map(([first]) => valueOf(first!))
+  const taken = run.restarts > 0 || run.hasBreach
+    ? recorded
+    : byAddress(takers.filter((wait) => !isDropped(wait))).map(([first]) => valueOf(first!))
   const all = [...taken, ...unread]
   // The body may end during the commit of a wait that it does not wait for.
   const hasLeftWait = waits.some((wait) =>
