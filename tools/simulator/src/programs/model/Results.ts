@@ -57,8 +57,10 @@ export const valueOfStep = ({ value }: Step): string =>
 
 function* replays(run: Facts, visits: ReadonlyArray<Seen>): Breaches {
   const first = visits[0]!
-  // A wait whose turn is dropped has taken nothing, and has decided no race.
-  if (run.hasBreach && opsOf([first.op]).some(({ kind }) => kind === "wait")) return
+  // A wait whose turn is dropped has taken nothing. Neither it nor a sleep has decided a race then.
+  const waits = first.op.kind === "wait" ||
+    (!isLeaf(first.op) && opsOf([first.op]).some(({ kind }) => kind === "wait" || kind === "sleep"))
+  if (waits && run.hasBreach) return
 
   if (!isLeaf(first.op) && first.op.kind !== "since" && (run.hasChanges || run.isMended)) return
   // To find compensations, the older release lets the loser of a race win a replay.
