@@ -101,7 +101,9 @@ function* duration(run: Facts, visit: Seen): Breaches {
   if (millis === undefined || run.has(jumps, from - commitMillis, ended.millis)) return
 
   // The older release does not store each sleep, so after a change one may count from the start of another.
-  if ((run.hasChanges && run.passes[0]!.isOlder) || run.isMended) return
+  // A compensation that only the older release could reach counts as such a change.
+  const isChanged = run.hasChanges || run.ops.some((op) => op.kind === "compensated" && op.isForked)
+  if ((isChanged && run.passes[0]!.isOlder) || run.isMended) return
   const last = Math.min(
     ...run.visits.filter(({ address }) => address === visit.address).map(({ ended }) => ended?.millis ?? Infinity)
   )
