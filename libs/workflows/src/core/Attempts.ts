@@ -224,7 +224,8 @@ const onError = (state: State, step: Step, failed: Extract<Attempted, { _tag: "E
   const isTimeUp = !isLost && endsAt - series[0] >= policy.forMillis
   // A stop must not fail a run for good.
   const isSpared = failed.isByShutdown === true && policy.atEnd === "fail"
-  const isLast = isMistake || (!isSpared && (count - series[1] >= policy.attemptsMax || isTimeUp)) ||
+  const isCancelled = isLate && step.hasInterruptedChild && step.request.outlastsBody !== true
+  const isLast = isMistake || isCancelled || (!isSpared && (count - series[1] >= policy.attemptsMax || isTimeUp)) ||
     (before.lost ?? 0) >= Limits.lostAttemptsMax
   // A result drops the ticket from the journal, so the step releases its place first.
   if (isLast && ticket !== undefined) {

@@ -69,7 +69,12 @@ export const deliver = (state: State, step: Step): void => {
     state.left.delete(step.key)
     state.journal.entries.set(step.key, step.entry)
     state.isBodyBusy = true
-  } else Reopening.onResult(step)
+  } else {
+    const { exit, kind } = step.entry
+    step.parent.hasInterruptedChild ||= kind === "child" && exit._tag === "Failure" &&
+      exit.cause.some(({ _tag }) => _tag === "Interrupt")
+    Reopening.onResult(step)
+  }
   if (step.request.kind === "event") state.received.add(step.key)
   state.act({ _tag: "Deliver", step, isLate: false })
 }

@@ -134,6 +134,8 @@ export class Step {
   suspension: "open" | "over" | undefined
   /** Its attempt has got the result of a step that it may have to undo. */
   hasInnerEffects = false
+  /** Its attempt has learnt that its child is interrupted. A further one would learn the same. */
+  hasInterruptedChild = false
   /** Its attempt runs only for its finalizers. See `inner/Reopening.ts`. */
   isReopened = false
   /** Its pass no longer waits for its cleanup, which may still end. */
