@@ -32,6 +32,9 @@ export const Stock = actor("AsyncStock", {
   }
 })
 
+/** An interrupt need not wait for the outcome of a quote. */
+const quoting = { timeout: 1000, retry: { then: "fail" } } as const
+
 /** A purchase returns the receipts of all payments that it keeps, except for the fee that the next release adds. */
 export const release = (bank: Payments, name: Release) => {
   const pay = async (run: Run, purpose: string, step = "pay"): Promise<Array<string>> => {
@@ -59,7 +62,7 @@ export const release = (bank: Payments, name: Release) => {
     twice: async (run, purpose) => [...await pay(run, `${purpose}.1`), ...await pay(run, `${purpose}.2`)],
     async race(run, purpose) {
       const winner = await Promise.race([
-        run.step("quote", () => bank.charge(purpose, `quote of ${purpose}`), { timeout: 1000 }).then(() => "quote"),
+        run.step("quote", () => bank.charge(purpose, `quote of ${purpose}`), quoting).then(() => "quote"),
         run.sleep("patience", 150).then(() => "list")
       ])
       return await pay(run, `${purpose}.${winner}`)
@@ -95,6 +98,7 @@ export const release = (bank: Payments, name: Release) => {
 
   const Purchase = workflow("AsyncPurchase", {
     key: ({ id }: Payload) => id,
+    onInterrupt: "undo",
     async run(run, { id, stages }) {
       const receipts: Array<string> = []
       for (const stage of stages) {
