@@ -13,6 +13,7 @@ import * as ActorAsyncRow from "./rows/actors/ActorAsyncRow.ts"
 import * as ActorCallsRow from "./rows/actors/ActorCallsRow.ts"
 import * as ActorHttpRow from "./rows/actors/ActorHttpRow.ts"
 import * as ActorsRow from "./rows/actors/ActorsRow.ts"
+import * as BaselineRows from "./rows/actors/BaselineRows.ts"
 import * as ClusterRow from "./rows/throughput/ClusterRow.ts"
 import * as ClusterSummary from "./rows/throughput/ClusterSummary.ts"
 import * as CoreRow from "./rows/raft/CoreRow.ts"
@@ -85,7 +86,7 @@ const runners: Readonly<Record<RowName, (options: Options) => Effect.Effect<Row,
     "serve-streams": ServeStreamsRow.run,
     "serve-labels": ServeLabelsRow.run,
     "serve-limits": ServeLimitsRow.run,
-    "serve-baseline": ServeRows.baseline,
+    "serve-baseline": BaselineRows.usual,
     "skip": SkipRow.run,
     "workflow-memory": WorkflowsRow.memory,
     "serve-memory": FootprintRow.underLoad,

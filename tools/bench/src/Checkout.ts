@@ -11,6 +11,10 @@ export const memberOf = (checkout: string): string => `${checkout}/apps/node/bin
 /** Each checkout has its own generator, so that its members get the load from its own client. */
 export const generatorOf = (checkout: string): string => `${checkout}/tools/bench/src/load/generate.ts`
 
+/** The flag of Node with which a program of this benchmark runs on the packages of a checkout. */
+export const preloadOf = (checkout: string): string =>
+  `--import=${new URL(`fromCheckout.ts?${new URLSearchParams({ checkout })}`, import.meta.url)}`
+
 /** Builds the package into `dist`. */
 export const build = Effect.fnUntraced(function*(checkout: string) {
   const spawner = yield* ChildProcessSpawner.ChildProcessSpawner

@@ -194,6 +194,9 @@ export const actorCallers = 100
 export const actorWarmupMillis = 24_000
 export const actorStartMillis = 120_000
 
+/** The pause of a caller that waits for a count. */
+export const pollMillis = 25
+
 /** The durable sleep whose lateness is measured. */
 export const sleepMillis = 1000
 
@@ -201,7 +204,7 @@ export const sleepMillis = 1000
 export const idleShareMax = 0.25
 export const idleLookMillis = 400
 
-/** The retention of runs in the row serve-retention. Each measurement follows twice this time of the same load. */
+/** The retention of runs in the rows serve-retention and serve-baseline. Each measurement follows twice this time of the same load. */
 export const shortRetentionMillis = 2000
 
 /** The row serve-bytes: the runs of a round, and the time that the store gets before and after a compaction. */

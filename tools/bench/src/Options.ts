@@ -15,6 +15,8 @@ export interface Options {
   readonly systems: ReadonlyArray<Target["system"]>
   /** The operations of the `cluster` row. */
   readonly operations: ReadonlyArray<Operation>
+  /** The loads of the row `serve-baseline`. */
+  readonly loads: ReadonlyArray<string>
   /** Number of dkv clients in the load generator. */
   readonly dkvClients: number
   readonly etcdClient: EtcdClient

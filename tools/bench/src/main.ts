@@ -14,6 +14,7 @@ import { operations } from "./load/Workload.ts"
 import { rowNames, systems } from "./Options.ts"
 import { Progress } from "./Progress.ts"
 import * as Report from "./Report.ts"
+import { loadNames } from "./rows/actors/BaselineRows.ts"
 
 const items = (text: string): ReadonlyArray<string> =>
   text.split(",").map((item) => item.trim()).filter((item) => item !== "")
@@ -51,6 +52,7 @@ const bench = Command.make(
     only: some("only", rowNames, "Rows to run"),
     systems: some("systems", systems, "Systems that the cluster row compares"),
     operations: some("operations", operations, "Operations of the cluster row"),
+    loads: some("loads", loadNames, "Loads of the row serve-baseline"),
     callers,
     rounds: positive(
       Flag.Int("rounds").pipe(Flag.withDescription("Number of times that everything is measured"), Flag.withDefault(5)),

@@ -9,6 +9,7 @@ import * as EtcdCluster from "../src/clusters/EtcdCluster.ts"
 import { keys } from "../src/Limits.ts"
 import * as Generator from "../src/load/Generator.ts"
 import * as Report from "../src/Report.ts"
+import { loadNames } from "../src/rows/actors/BaselineRows.ts"
 
 const program = fileURLToPath(new URL("../src/main.ts", import.meta.url))
 
@@ -40,6 +41,15 @@ describe("npm run bench", () => {
       )
       assert.include(output, "the same through dkv's etcd API")
       assert.include(output, "CPU time of etcd")
+    }).pipe(Effect.provide(NodeServices.layer)), 600_000)
+
+  it.live("measures each load of a row that compares two checkouts", () =>
+    Effect.gen(function*() {
+      const spawner = yield* ChildProcessSpawner.ChildProcessSpawner
+      const output = yield* spawner.string(
+        bench("--only=serve-baseline", "--scale=0.001", "--rounds=1", "--seconds=0.1")
+      )
+      for (const name of loadNames) assert.include(output, `${name}: `)
     }).pipe(Effect.provide(NodeServices.layer)), 600_000)
 
   it.live("refuses a chart without the cluster row, before it measures", () =>

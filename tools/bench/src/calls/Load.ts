@@ -5,8 +5,6 @@ export interface Load {
   readonly steps?: number
   /** The time that each of them takes. */
   readonly stepMillis?: number
-  /** The workflow is a purchase: five steps, two undos, a call and an event. */
-  readonly isPurchase?: boolean
   /** The call or the workflow is an `async` function. */
   readonly isAsync?: boolean
   readonly actors: number
@@ -26,7 +24,7 @@ let turn = 0
 
 /** Operations per second. The time includes `settle`. */
 export const rate = async (
-  { actors, callers, millis }: Load,
+  { actors, callers, millis }: Pick<Load, "actors" | "callers" | "millis">,
   operation: (id: string) => Promise<unknown>,
   settle?: () => Promise<unknown>
 ): Promise<number> => {

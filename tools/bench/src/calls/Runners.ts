@@ -1,6 +1,7 @@
 /** Three runners that each hold a member, and a caller, all from one checkout. */
 import { Effect } from "effect"
 import { fileURLToPath } from "node:url"
+import * as Checkout from "../Checkout.ts"
 import { spawn, temporaryDirectory } from "../clusters/Cluster.ts"
 import * as Limits from "../Limits.ts"
 import type { Options } from "../Options.ts"
@@ -12,13 +13,13 @@ import type { Load } from "./Load.ts"
 const pathOf = (relative: string): string => fileURLToPath(new URL(relative, import.meta.url))
 
 export const start = Effect.fnUntraced(function*(options: Options, baseline?: string) {
-  const checkout = baseline ?? pathOf("../../../..")
+  const checkout = baseline ?? Checkout.own
   const directory = yield* temporaryDirectory(options.dataDirectory, "calls")
   const launch = (name: string, settings: Settings) =>
     spawn({
       name,
       command: process.execPath,
-      args: [pathOf("inCheckout.ts"), checkout, JSON.stringify(settings)],
+      args: [Checkout.preloadOf(checkout), pathOf("counters.ts"), JSON.stringify(settings)],
       logFile: `${directory}/${name}.log`
     })
   const [addresses, peers, endpoints, webAddresses] = yield* Effect.all([

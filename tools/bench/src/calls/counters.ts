@@ -14,7 +14,7 @@ export type Settings =
   & { readonly address: string }
   & ({ readonly member: DkvNode.Options; readonly webAddress?: string } | { readonly endpoints: ReadonlyArray<string> })
 
-const settings = JSON.parse(process.argv[3]!) as Settings
+const settings = JSON.parse(process.argv[2]!) as Settings
 const { address } = settings
 /** A busy machine must not move shards. */
 const leaseTtl = "20 seconds"

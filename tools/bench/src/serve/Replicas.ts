@@ -1,16 +1,17 @@
-/** Replicas of `Program.ts`, each with its member. This process calls them. */
+/** Replicas of `Program.ts`, each with its member. */
 import { connect } from "@dkv/hosting/promise"
 import { Client } from "@dkv/client"
 import { Context, Effect, Exit, Layer, Scope } from "effect"
-import { randomUUID } from "node:crypto"
 import { fileURLToPath } from "node:url"
 import { BenchError } from "../BenchError.ts"
 import * as Http from "../calls/Http.ts"
-import { expectSteps, type Load, rate } from "../calls/Load.ts"
+import { type Load, rate } from "../calls/Load.ts"
+import * as Checkout from "../Checkout.ts"
 import { spawn, temporaryDirectory } from "../clusters/Cluster.ts"
 import type { Options } from "../Options.ts"
 import * as Ports from "../Ports.ts"
-import { Approved, Counter, leaseTtl, Purchase, Steps } from "./Program.ts"
+import * as Operations from "./Operations.ts"
+import { leaseTtl } from "./Program.ts"
 import type { Settings } from "./replica.ts"
 
 export interface Setup {
@@ -26,7 +27,24 @@ export interface Setup {
 
 export type Replicas = Effect.Success<ReturnType<typeof start>>
 
-export const start = Effect.fnUntraced(
+/** Launches replicas, and connects this process to them. */
+export const start = Effect.fnUntraced(function*(...given: Parameters<typeof launch>) {
+  const replicas = yield* launch(...given)
+  const { endpoints } = replicas
+  const app = yield* Effect.acquireRelease(
+    Http.attempt(() => connect({ endpoints, leaseTtl })),
+    (app) => Effect.promise(app.close)
+  )
+  return {
+    ...replicas,
+    app,
+    measure: (load: Load) =>
+      Http.attempt(() => rate(load, load.kind === "workflow" ? Operations.execute(app, load) : Operations.call(app))),
+    measureHttp: (load: Load) => Http.attempt(() => rate(load, Operations.callOverHttp(endpoints)))
+  }
+})
+
+export const launch = Effect.fnUntraced(
   function*(options: Pick<Options, "dataDirectory">, count: 1 | 3, setup: Setup = {}) {
     const { isBuilt = false, memory, program = pathOf("replica.ts"), retention } = setup
     const directory = yield* temporaryDirectory(options.dataDirectory, "serve")
@@ -41,7 +59,7 @@ export const start = Effect.fnUntraced(
         name,
         command: process.execPath,
         args: [
-          ...isBuilt ? [fromPackage] : checkout === undefined ? [] : [fromCheckout(checkout)],
+          ...isBuilt ? [fromPackage] : checkout === undefined ? [] : [Checkout.preloadOf(checkout)],
           program,
           JSON.stringify(settings)
         ],
@@ -59,26 +77,9 @@ export const start = Effect.fnUntraced(
     const processes = yield* Effect.forEach(addresses, (_, at) => startOne(at))
     const client = Context.get(yield* Layer.build(Layer.orDie(Client.layer({ endpoints }))), Client.Client)
     yield* Http.whenUp(shardsAreSpread(client, count), processes)
-    const app = yield* Effect.acquireRelease(
-      Http.attempt(() => connect({ endpoints, leaseTtl })),
-      (app) => Effect.promise(app.close)
-    )
-
-    const purchase = (payload: { readonly id: string; readonly customer: string }): Promise<void> =>
-      app.start(Purchase, payload)
-        .then(() => app.emit(Purchase, payload.id, Approved, { by: "ann" }))
-        .then(() => app.execute(Purchase, payload))
-        .then(expectSteps(5))
-    const operation = ({ isPurchase, kind, stepMillis, steps = 1 }: Load) => (id: string): Promise<unknown> => {
-      if (kind !== "workflow") return app.call(Counter, id).add()
-      if (isPurchase === true) return purchase({ id: randomUUID(), customer: id })
-      return app.execute(Steps, { id: randomUUID(), steps, ...stepMillis && { stepMillis } }).then(expectSteps(steps))
-    }
-    let turn = 0
-    const post = (id: string) => Http.post(`http://${endpoints[turn++ % count]}/v1/actors/call/Counter/${id}/add`)
     return {
-      app,
       client,
+      directory,
       endpoints,
       processes,
       /** Starts replicas that have ended, and waits until they have their shards. They may get another checkout. */
@@ -90,9 +91,7 @@ export const start = Effect.fnUntraced(
       compact: Effect.mapError(
         Effect.asVoid(client.compact()),
         ({ message }) => new BenchError({ message: `could not compact: ${message}` })
-      ),
-      measure: (load: Load) => Http.attempt(() => rate(load, operation(load))),
-      measureHttp: (load: Load) => Http.attempt(() => rate(load, post))
+      )
     }
   }
 )
@@ -102,9 +101,6 @@ export const startWithFeatures = (options: Options): ReturnType<typeof start> =>
   start(options, 3, { program: pathOf("featureReplica.ts") })
 
 const pathOf = (file: string): string => fileURLToPath(new URL(file, import.meta.url))
-
-const fromCheckout = (checkout: string): string =>
-  `--import=${new URL(`fromCheckout.ts?${new URLSearchParams({ checkout })}`, import.meta.url)}`
 
 const fromPackage = `--import=${new URL("fromPackage.ts", import.meta.url)}`
 

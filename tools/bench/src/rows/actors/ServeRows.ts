@@ -1,20 +1,17 @@
-/** Measures an `async` program with `serve` beside Restate, or beside the baseline. */
-import { Effect } from "effect"
+/** Measures an `async` program with `serve` beside Restate. */
+import { Duration, Effect } from "effect"
 import type { BenchError } from "../../BenchError.ts"
 import type { Load } from "../../calls/Load.ts"
 import * as Restate from "../../calls/Restate.ts"
-import type { Member } from "../../clusters/Cluster.ts"
 import * as Limits from "../../Limits.ts"
 import { type Options, type RowName, scaled } from "../../Options.ts"
-import * as Processes from "../../Processes.ts"
 import type { Row, Series } from "../../Report.ts"
 import * as Replicas from "../../serve/Replicas.ts"
 import * as Rounds from "../Rounds.ts"
+import * as CpuCost from "./CpuCost.ts"
 
-interface System {
+interface System extends CpuCost.System {
   readonly measure: (load: Load) => Effect.Effect<number, BenchError>
-  readonly processes: ReadonlyArray<Member>
-  readonly compact?: Effect.Effect<unknown, BenchError>
 }
 
 type Loads = Readonly<Record<string, Partial<Load>>>
@@ -23,25 +20,11 @@ export const usual = { kind: "call", actors: Limits.actorEntities, callers: Limi
 
 export const tenSteps = { kind: "workflow", steps: 10 } as const
 
-type StartRival = (
-  options: Options,
-  nodes: 1 | 3
-) => Effect.Effect<System & { readonly name: string }, Effect.Error<Started>, Effect.Services<Started>>
-type Started = ReturnType<typeof Restate.startNodes | typeof Replicas.start>
+const rivalName = `Restate ${Restate.version}`
 
-const restate: StartRival = (options, nodes) =>
-  Effect.map(Restate.startNodes(options, nodes), (system) => ({ ...system, name: `Restate ${Restate.version}` }))
-
-/** Without `--baseline`, both sides have the same code, which shows the noise. */
-const otherCheckout: StartRival = (options, nodes) =>
-  Effect.map(
-    Replicas.start(options, nodes, { checkout: options.baseline }),
-    (system) => ({ ...system, name: options.baseline === undefined ? "this checkout again" : "the baseline" })
-  )
-
-const beside = (row: RowName, nodes: 1 | 3, way: "measure" | "measureHttp", loads: Loads, startRival = restate) =>
+const beside = (row: RowName, nodes: 1 | 3, way: "measure" | "measureHttp", loads: Loads) =>
   Effect.fnUntraced(function*(options: Options) {
-    const rival = yield* startRival(options, nodes)
+    const rival = yield* Restate.startNodes(options, nodes)
     const replicas = yield* Replicas.start(options, nodes)
     const dkv = { ...replicas, measure: replicas[way] }
     const series: Array<Series> = []
@@ -52,10 +35,10 @@ const beside = (row: RowName, nodes: 1 | 3, way: "measure" | "measureHttp", load
       const [ourCosts, theirCosts]: [Array<number>, Array<number>] = [[], []]
       const { ours, theirs } = yield* Rounds.inTurns(options, "1/s", {
         ours: { name, measure: withCost(dkv, load, ourCosts) },
-        theirs: { name: `the same with ${rival.name}`, measure: withCost(rival, load, theirCosts) }
+        theirs: { name: `the same with ${rivalName}`, measure: withCost(rival, load, theirCosts) }
       })
       const ourCost = Rounds.series("CPU time for one, dkv", "µs", ourCosts)
-      const theirCost = Rounds.series(`CPU time for one, ${rival.name}`, "µs", theirCosts)
+      const theirCost = Rounds.series(`CPU time for one, ${rivalName}`, "µs", theirCosts)
       series.push(
         ours,
         theirs,
@@ -68,44 +51,24 @@ const beside = (row: RowName, nodes: 1 | 3, way: "measure" | "measureHttp", load
     return { _tag: "Series", row, series } satisfies Row
   }, Effect.scoped)
 
-/** Returns the rate, and adds the CPU time of one operation to `costs`, in microseconds. That includes its compaction. */
-const withCost = Effect.fnUntraced(
-  function*({ compact, measure, processes }: System, load: Load, costs: Array<number>) {
-    const pids = [process.pid, ...processes.flatMap(({ pid }) => Processes.family(pid))]
-    const cpuSeconds = () => pids.reduce((sum, pid) => sum + Processes.usage(pid).cpuSeconds, 0)
-    const [before, begun] = [cpuSeconds(), performance.now()]
-    const perSecond = yield* measure(load)
-    const count = perSecond * (performance.now() - begun) / 1000
-    if (compact !== undefined) yield* Effect.andThen(compact, untilIdle(cpuSeconds))
-    costs.push(1e6 * (cpuSeconds() - before) / count)
-    return perSecond
-  }
-)
+const withCost = (system: System, load: Load, costs: Array<number>) =>
+  CpuCost.record(
+    system,
+    Effect.map(
+      Effect.timed(system.measure(load)),
+      ([time, value]) => ({ value, count: value * Duration.toSeconds(time) })
+    ),
+    costs
+  )
 
-const untilIdle = Effect.fnUntraced(function*(cpuSeconds: () => number) {
-  for (let before = -Infinity; 1000 * (cpuSeconds() - before) > Limits.idleShareMax * Limits.idleLookMillis;) {
-    before = cpuSeconds()
-    yield* Effect.sleep(Limits.idleLookMillis)
-  }
-})
-
-const workflowLoads: Loads = {
+export const workflows = beside("serve-workflows", 3, "measure", {
   "workflows of one step, three nodes": { kind: "workflow", steps: 1 },
   "workflows of ten steps, three nodes": tenSteps
-}
+})
 
-const loneLoad: Loads = { "workflows of ten steps, one caller": { ...tenSteps, callers: 1 } }
-
-export const workflows = beside("serve-workflows", 3, "measure", workflowLoads)
-
-export const baseline = beside("serve-baseline", 3, "measure", {
-  ...workflowLoads,
-  "workflows of ten steps of 20 ms, three nodes": { ...tenSteps, stepMillis: 20 },
-  "purchases with undos, a call and an event, three nodes": { kind: "workflow", isPurchase: true },
-  ...loneLoad
-}, otherCheckout)
-
-export const lone = beside("serve-lone", 3, "measure", loneLoad)
+export const lone = beside("serve-lone", 3, "measure", {
+  "workflows of ten steps, one caller": { ...tenSteps, callers: 1 }
+})
 
 export const oneNode = beside("serve-one-node", 1, "measure", { "workflows of ten steps, one node": tenSteps })
 
