@@ -197,6 +197,14 @@ export const actorStartMillis = 120_000
 /** The pause of a caller that waits for a count. */
 export const pollMillis = 25
 
+/** The row serve-width has many loads. So a measurement takes this share of `--seconds`, and a warm-up is short. */
+export const wideSecondsShare: number = 1 / 3
+export const wideWarmupMillis = 2000
+
+/** Work that ends at once is due after this multiple of the time that it took to prepare, and after a rest. */
+export const preparationMargin = 1.2
+export const preparedRestMillis = 500
+
 /** The durable sleep whose lateness is measured. */
 export const sleepMillis = 1000
 

@@ -15,7 +15,7 @@ export interface Options {
   readonly systems: ReadonlyArray<Target["system"]>
   /** The operations of the `cluster` row. */
   readonly operations: ReadonlyArray<Operation>
-  /** The loads of the row `serve-baseline`. */
+  /** The loads of the rows `serve-baseline` and `serve-width`. */
   readonly loads: ReadonlyArray<string>
   /** Number of dkv clients in the load generator. */
   readonly dkvClients: number
@@ -24,7 +24,7 @@ export interface Options {
   readonly etcdConnections: number
   /** Directory for the data of the clusters. It must be on the disk that you want to measure. */
   readonly dataDirectory: string
-  /** Another checkout of dkv, which the rows `cluster`, `etcd-api`, `keys`, `serve-baseline` and `footprint` compare with. */
+  /** Another checkout of dkv, which rows such as `cluster`, `keys` and `serve-baseline` compare with. */
   readonly baseline: string | undefined
   /** Factor for sizes and warm-ups. Below 1 it gives a quick trial of a row. */
   readonly scale: number
@@ -70,6 +70,7 @@ export const rowNames = [
   "serve-labels",
   "serve-limits",
   "serve-baseline",
+  "serve-width",
   "skip",
   "serve-memory",
   "footprint",

@@ -4,6 +4,7 @@ import { Effect, FileSystem, Layer, Option, Schema } from "effect"
 import { Command, Flag } from "effect/cli"
 import { createRequire } from "node:module"
 import * as Os from "node:os"
+import * as Loads from "./baseline/Loads.ts"
 import * as Bench from "./Bench.ts"
 import { BenchError } from "./BenchError.ts"
 import * as Chart from "./Chart.ts"
@@ -14,7 +15,6 @@ import { operations } from "./load/Workload.ts"
 import { rowNames, systems } from "./Options.ts"
 import { Progress } from "./Progress.ts"
 import * as Report from "./Report.ts"
-import { loadNames } from "./rows/actors/BaselineRows.ts"
 
 const items = (text: string): ReadonlyArray<string> =>
   text.split(",").map((item) => item.trim()).filter((item) => item !== "")
@@ -52,7 +52,7 @@ const bench = Command.make(
     only: some("only", rowNames, "Rows to run"),
     systems: some("systems", systems, "Systems that the cluster row compares"),
     operations: some("operations", operations, "Operations of the cluster row"),
-    loads: some("loads", loadNames, "Loads of the row serve-baseline"),
+    loads: some("loads", Object.keys(Loads.all), "Loads of the rows serve-baseline and serve-width"),
     callers,
     rounds: positive(
       Flag.Int("rounds").pipe(Flag.withDescription("Number of times that everything is measured"), Flag.withDefault(5)),

@@ -4,12 +4,13 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, FileSystem, Option, Schema } from "effect"
 import { ChildProcess, ChildProcessSpawner } from "effect/process"
 import { fileURLToPath } from "node:url"
+import * as UsualLoads from "../src/baseline/UsualLoads.ts"
+import * as WideLoads from "../src/baseline/WideLoads.ts"
 import * as DkvCluster from "../src/clusters/DkvCluster.ts"
 import * as EtcdCluster from "../src/clusters/EtcdCluster.ts"
 import { keys } from "../src/Limits.ts"
 import * as Generator from "../src/load/Generator.ts"
 import * as Report from "../src/Report.ts"
-import { loadNames } from "../src/rows/actors/BaselineRows.ts"
 
 const program = fileURLToPath(new URL("../src/main.ts", import.meta.url))
 
@@ -43,14 +44,14 @@ describe("npm run bench", () => {
       assert.include(output, "CPU time of etcd")
     }).pipe(Effect.provide(NodeServices.layer)), 600_000)
 
-  it.live("measures each load of a row that compares two checkouts", () =>
-    Effect.gen(function*() {
-      const spawner = yield* ChildProcessSpawner.ChildProcessSpawner
-      const output = yield* spawner.string(
-        bench("--only=serve-baseline", "--scale=0.001", "--rounds=1", "--seconds=0.1")
-      )
-      for (const name of loadNames) assert.include(output, `${name}: `)
-    }).pipe(Effect.provide(NodeServices.layer)), 600_000)
+  for (const [row, { loads }] of [["serve-baseline", UsualLoads], ["serve-width", WideLoads]] as const) {
+    it.live(`measures each load of ${row}`, () =>
+      Effect.gen(function*() {
+        const spawner = yield* ChildProcessSpawner.ChildProcessSpawner
+        const output = yield* spawner.string(bench(`--only=${row}`, "--scale=0.0001", "--rounds=1", "--seconds=0.1"))
+        for (const name of Object.keys(loads)) assert.include(output, `| ${name}: `)
+      }).pipe(Effect.provide(NodeServices.layer)), 600_000)
+  }
 
   it.live("refuses a chart without the cluster row, before it measures", () =>
     Effect.gen(function*() {

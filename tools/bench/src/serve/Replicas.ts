@@ -51,9 +51,9 @@ export const launch = Effect.fnUntraced(
     const [endpoints, addresses] = yield* Effect.all([Ports.freeAddresses(count), Ports.freeAddresses(count)])
     const cluster = endpoints.map((endpoint, at) => `dkv-${at}=${endpoint}`).join()
     const all = yield* Scope.fork(yield* Effect.scope)
-    const startOne = Effect.fnUntraced(function*(at: number, { checkout } = setup) {
+    const startOne = Effect.fnUntraced(function*(at: number, { checkout } = setup, prefix?: string) {
       const name = `dkv-${at}`
-      const settings: Settings = { dataDirectory: `${directory}/${name}`, address: addresses[at]!, retention }
+      const settings: Settings = { dataDirectory: `${directory}/${name}`, address: addresses[at]!, prefix, retention }
       const scope = yield* Scope.fork(all)
       const started = yield* spawn({
         name,
@@ -86,6 +86,14 @@ export const launch = Effect.fnUntraced(
       startAgain: Effect.fnUntraced(function*(some: ReadonlyArray<number>, release?: Pick<Setup, "checkout">) {
         for (const at of some) processes[at] = yield* startOne(at, release)
         yield* Http.whenUp(shardsAreSpread(client, count), processes)
+      }),
+      /** Restarts all replicas. With another prefix, they only serve the store, and the work of the application waits. */
+      restart: Effect.fnUntraced(function*(prefix?: string) {
+        yield* Effect.forEach(processes, ({ stop }) => stop, { concurrency: "unbounded" })
+        const begunAt = Date.now()
+        for (const at of processes.keys()) processes[at] = yield* startOne(at, setup, prefix)
+        yield* Effect.forEach(endpoints, Ports.listening)
+        return begunAt
       }),
       /** Removes the history, as a member does after an hour. The members go on with that in the background. */
       compact: Effect.mapError(

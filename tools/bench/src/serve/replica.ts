@@ -6,6 +6,7 @@ import { Counter, leaseTtl, Order, Purchase, Steps } from "./Program.ts"
 export interface Settings {
   readonly dataDirectory: string
   readonly address: string
+  readonly prefix?: string | undefined
   readonly retention?: { readonly workflows: number } | undefined
 }
 

@@ -6,9 +6,9 @@ import * as Restate from "../../calls/Restate.ts"
 import * as Limits from "../../Limits.ts"
 import { type Options, type RowName, scaled } from "../../Options.ts"
 import type { Row, Series } from "../../Report.ts"
+import * as CpuCost from "../../serve/CpuCost.ts"
 import * as Replicas from "../../serve/Replicas.ts"
 import * as Rounds from "../Rounds.ts"
-import * as CpuCost from "./CpuCost.ts"
 
 interface System extends CpuCost.System {
   readonly measure: (load: Load) => Effect.Effect<number, BenchError>

@@ -3,7 +3,8 @@ import type { Application } from "@dkv/hosting/promise"
 import { Effect } from "effect"
 import { randomUUID } from "node:crypto"
 import { setTimeout } from "node:timers/promises"
-import { Answer, Go, ready, Ticks, Tokens } from "../../serve/Features.ts"
+import * as Answers from "../../serve/Answers.ts"
+import { Go, ready, Ticks, Tokens } from "../../serve/Features.ts"
 import { Counter } from "../../serve/Program.ts"
 import * as Statistics from "../../Statistics.ts"
 import * as Http from "../../calls/Http.ts"
@@ -19,8 +20,8 @@ export const run = Effect.fnUntraced(function*(options: Options) {
   const { app, endpoints, measure } = yield* Replicas.startWithFeatures(options)
   const calls = (millis: number) => measure({ ...usual, millis })
   const tokens = (millis: number) =>
-    Http.attempt(async () => Limits.streamTokens * await rate({ ...usual, millis }, () => readAnswer(app)))
-  const bytesAfter = (kilobytes: number) => Http.attempt(() => answerBytes(app, endpoints[0]!, kilobytes))
+    Http.attempt(async () => Limits.streamTokens * await rate({ ...usual, millis }, () => Answers.read(app)))
+  const bytesAfter = (kilobytes: number) => Http.attempt(() => Answers.readOverHttp(app, endpoints[0]!, kilobytes))
   for (const load of [calls, tokens]) yield* load(scaled(options, Limits.actorWarmupMillis / 2))
   const series = [
     ...yield* Rounds.pair(options, "B", {
@@ -38,37 +39,6 @@ export const run = Effect.fnUntraced(function*(options: Options) {
   ]
   return { _tag: "Series", row: "serve-streams", series } satisfies Row
 }, Effect.scoped)
-
-const readAnswer = async (app: Application): Promise<void> => {
-  const id = randomUUID()
-  await app.start(Answer, { id, historyKilobytes: 0 })
-  let count = 0
-  for await (const { value } of app.read(Answer, id, Tokens)) {
-    if (value === ready) await app.emit(Answer, id, Go)
-    else count++
-  }
-  expectAllTokens(count)
-}
-
-/** The size of the server-sent events for a reader that has the history already. */
-const answerBytes = async (app: Application, endpoint: string, historyKilobytes: number): Promise<number> => {
-  const id = randomUUID()
-  await app.start(Answer, { id, historyKilobytes })
-  let after = ""
-  for await (const { position, value } of app.read(Answer, id, Tokens)) {
-    after = position
-    if (value === ready) break
-  }
-  const response = await fetch(`http://${endpoint}/v1/actors/stream/Answer/${id}/Tokens?after=${after}`)
-  await app.emit(Answer, id, Go)
-  const events = await response.text()
-  expectAllTokens(events.split(`"value":`).length - 1)
-  return Buffer.byteLength(events)
-}
-
-const expectAllTokens = (count: number): void => {
-  if (count !== Limits.streamTokens) throw new Error(`a reader has got ${count} of ${Limits.streamTokens} tokens`)
-}
 
 const tokenMillis = async (app: Application): Promise<number> => {
   const id = randomUUID()

@@ -1,9 +1,9 @@
 /** The CPU time of one operation: that of this process, and of all processes of a system. It includes the compaction. */
 import { Effect } from "effect"
-import type { BenchError } from "../../BenchError.ts"
-import type { Member } from "../../clusters/Cluster.ts"
-import * as Limits from "../../Limits.ts"
-import * as Processes from "../../Processes.ts"
+import type { BenchError } from "../BenchError.ts"
+import type { Member } from "../clusters/Cluster.ts"
+import * as Limits from "../Limits.ts"
+import * as Processes from "../Processes.ts"
 
 export interface System {
   readonly processes: ReadonlyArray<Member>
