@@ -1,7 +1,7 @@
 /** A value comes back as it was, or is refused. */
 import { runInNewContext } from "node:vm"
 import { expect, it } from "vitest"
-import { event, PayloadError } from "../../src/promise.ts"
+import { actor, event, PayloadError } from "../../src/promise.ts"
 import { Box, flowOf, open } from "./Programs.ts"
 
 const nested = (levels: number): unknown => levels === 0 ? 1 : { inner: nested(levels - 1) }
@@ -16,6 +16,31 @@ it("a subclass that adds nothing is stored, such as the Date of fake timers", as
   class ClockDate extends Date {}
   const date = Object.defineProperty(new ClockDate(5), "constructor", { value: Date })
   expect(await (await open({ actors: [Box] })).call(Box, "a").put(date)).toStrictEqual(new Date(5))
+})
+
+it("a field __proto__ is stored like any other", async () => {
+  const text = `{"a":1,"__proto__":{"isAdmin":true},"b":2}`
+  const stored = await (await open({ actors: [Box] })).call(Box, "a").put(JSON.parse(text))
+  expect(JSON.stringify(stored)).toBe(text)
+  expect(Object.getPrototypeOf(stored)).toBe(Object.prototype)
+})
+
+it.each([
+  [{ a: 1, b: 2 }, { b: 2, a: 1 }],
+  [{ a: 1 }, { a: 1, b: 2 }],
+  [[1], [1, 2]],
+  [[], {}],
+  [{ a: null }, { a: {} }]
+])("a state that changes from %j to %j is stored", async (first, second) => {
+  const Cell = actor("Cell", {
+    initial: {} as unknown,
+    calls: { set: (self, next: unknown) => void (self.state = next) }
+  })
+  const app = await open({ actors: [Cell] })
+  for (const state of [first, second, first]) {
+    await app.call(Cell, "a").set(state)
+    expect(JSON.stringify(await app.state(Cell, "a"))).toBe(JSON.stringify(state))
+  }
 })
 
 class Rows extends Array {}

@@ -114,38 +114,51 @@ const issueOf = (error: unknown): SchemaIssue.Issue =>
     new SchemaIssue.InvalidValue({ message: (error as Error).message })
   )
 
+/** A state as the JSON of `ErrorValues`. Nothing may change that. An actor keeps it between its handlers, and stores it without a copy. */
+export class Encoded {
+  readonly json: unknown
+
+  constructor(json: unknown) {
+    this.json = json
+  }
+}
+
+export const jsonOf = (value: unknown): unknown => value instanceof Encoded ? value.json : ErrorValues.encode(value)
+
 /** Its type is the input of the Standard Schema, so a value may be decoded and encoded any number of times. With `isCopy`, the program never gets a decoded value. */
-export const of = <A>(schema?: Standard, isCopy = false): Schema.Codec<A, unknown> => {
+export const of = <A>(schema?: Standard, isCopy = false): Schema.Codec<A, unknown> =>
+  codecOf(schema, isCopy, (value) => issuesOf(validate(schema, value)))
+
+/** A state passes its schema at each load, so that may only add to it. */
+export const ofState = (schema?: Standard): Schema.Codec<unknown> =>
+  codecOf(schema, false, (given) => {
+    const state = given instanceof Encoded ? ErrorValues.decode(given.json) : given
+    const result = validate(schema, state)
+    if (result.issues !== undefined) return issuesOf(result)
+    const path = firstLoss(state, result.value)
+    return path &&
+      { path, issue: "the schema of the state drops or changes this: name the field, and move transforms to migrate" }
+  })
+
+const issuesOf = ({ issues }: StandardSchemaV1.Result<unknown>): Schema.FilterOutput =>
+  issues?.map((issue) => ({ path: pathOf(issue), issue: issue.message }))
+
+const codecOf = <A>(
+  schema: Standard | undefined,
+  isCopy: boolean,
+  check: (value: unknown) => Schema.FilterOutput
+): Schema.Codec<A, unknown> => {
   if (schema !== undefined && !Predicate.hasProperty(schema, "~standard")) {
     throw new Error("a schema must be a Standard Schema, such as z.object({ … }) or Schema.toStandardSchemaV1(…)")
   }
-  const checked = schema === undefined ?
-    Schema.Any :
-    Schema.Any.check(
-      Schema.makeFilter((value) =>
-        validate(schema, value).issues?.map((issue) => ({ path: pathOf(issue), issue: issue.message }))
-      )
-    )
   return Schema.Any.pipe(Schema.decodeTo(
-    checked,
+    schema === undefined ? Schema.Any : Schema.Any.check(Schema.makeFilter(check)),
     SchemaTransformation.transformEffect({
       decode: (json) =>
         Effect.try({ try: () => withDefaults(schema, ErrorValues.decode(json), isCopy), catch: issueOf }),
-      encode: (value) => Effect.try({ try: () => ErrorValues.encode(value), catch: issueOf })
+      encode: (value) => Effect.try({ try: () => jsonOf(value), catch: issueOf })
     })
   )).annotate({ "dkv/jsonSchema": () => describe(schema), "dkv/parse": (input: unknown) => parse(schema, input) })
-}
-
-/** A state passes its schema at each load, so that may only add to it. */
-export const ofState = (schema?: Standard): Schema.Codec<unknown> => {
-  const base = of<unknown>(schema)
-  if (schema === undefined) return base
-  return base.check(Schema.makeFilter((state) => {
-    const result = validate(schema, state)
-    const path = result.issues === undefined ? firstLoss(state, result.value) : undefined
-    return path &&
-      { path, issue: "the schema of the state drops or changes this: name the field, and move transforms to migrate" }
-  }, Schema.resolveAnnotations(base) as Schema.Annotations.Filter))
 }
 
 /** The path of the first value that the output lacks, or has changed. */

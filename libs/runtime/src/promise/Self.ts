@@ -8,6 +8,7 @@ import * as Bridge from "./Bridge.ts"
 import * as Caller from "./Caller.ts"
 import type { Failure } from "./Failure.ts"
 import * as ErrorValues from "@dkv/shards/base/errors/ErrorValues"
+import * as Json from "@dkv/shards/base/Json"
 import * as Schemas from "./Schemas.ts"
 import { type Append, appendWith } from "./Stream.ts"
 import * as Changes from "@dkv/shards/storage/Changes"
@@ -61,7 +62,7 @@ interface Type {
   readonly initial: unknown
 }
 
-/** The handler works on a copy of the state, and the actor keeps another. So a handler that goes on after its end changes nothing. */
+/** The handler works on a copy of the state, and the actor keeps its JSON. So a handler that goes on after its end changes nothing. */
 export const handle = Effect.fnUntraced(
   function*(type: Type, own: Own, handler: (self: ActorSelf<unknown>) => unknown): Effect.fn.Return<unknown, Failure> {
     const clock = yield* Clock.Clock
@@ -98,7 +99,7 @@ class Turn implements ActorSelf<unknown> {
     this.#own = own
     this.#bridge = bridge
     this.id = own.id
-    this.state = this.#given = ErrorValues.decode(this.#before = ErrorValues.encode(own.state))
+    this.state = this.#given = ErrorValues.decode(this.#before = Schemas.jsonOf(own.state))
     this.send = caller.send
     this.start = caller.start
     this.emit = caller.emit
@@ -150,19 +151,19 @@ class Turn implements ActorSelf<unknown> {
   }
 
   store(): Effect.Effect<void> {
-    return Effect.flatMap(Exits.codecOf(Schemas.any).encode(this.state), (after) => {
-      const text = JSON.stringify(after)
-      const isChanged = text !== JSON.stringify(this.#before)
-      return isChanged ? this.#set(ErrorValues.decode(after)) : Effect.void
-    })
+    return Effect.flatMap(
+      Exits.codecOf(Schemas.any).encode(this.state),
+      (after) => Json.isSame(after, this.#before) ? Effect.void : this.#set(after)
+    )
   }
 
   /** `self.state = { count }` may only lack a field of another release. `delete self.state.note` has named it. */
-  #set(next: unknown): Effect.Effect<void> {
+  #set(after: unknown): Effect.Effect<void> {
     const { state } = this
-    if (Predicate.isObject(next) && Predicate.isObject(state) && Predicate.isObject(this.#before)) {
+    const next = new Schemas.Encoded(after)
+    if (Predicate.isObject(after) && Predicate.isObject(state) && Predicate.isObject(this.#before)) {
       const isRemoved = (name: string): boolean =>
-        !Object.hasOwn(next, name) && (Object(this.#given)[name] === undefined || Object.hasOwn(state, name))
+        !Object.hasOwn(after, name) && (Object(this.#given)[name] === undefined || Object.hasOwn(state, name))
       const names = Object.keys(this.#before).filter(isRemoved)
       if (names.length > 0) removals.set(next, names)
     }

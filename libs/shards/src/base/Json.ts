@@ -3,14 +3,18 @@
 import * as Builtins from "./Builtins.ts"
 
 type Path = Array<string | number>
+type Fields = Record<string, unknown>
 type EncodeError = (error: Error) => unknown
-type DecodeError = (fields: Record<string, unknown>) => Error
+type DecodeError = (fields: Fields) => Error
 
 /** JSON and schemas use the call stack for each level. It ends at about 3000 levels. */
 export const depthMax = 1000
 
 /** A refusal names so many levels of its path. */
 const pathLengthMax = 20
+
+/** V8 makes this test free within `for … in`, unlike `Object.hasOwn`. */
+const { hasOwnProperty } = Object.prototype
 
 /** A value that cannot be stored. */
 export class Refused extends Error {
@@ -35,6 +39,20 @@ export const isTagged = (json: object): boolean => {
   return names.length === 1 ? tags.has(names[0]!) : "$error" in json
 }
 
+/** Whether two results of `encode` have the same text. It stops at the first difference. */
+export const isSame = (one: unknown, other: unknown): boolean => {
+  if (one === other) return true
+  if (typeof one !== "object" || typeof other !== "object" || one === null || other === null) return false
+  if (Array.isArray(one) || Array.isArray(other)) {
+    return Array.isArray(one) && Array.isArray(other) && one.length === other.length &&
+      one.every((element, at) => isSame(element, other[at]))
+  }
+  const names = Object.keys(one)
+  const otherNames = Object.keys(other)
+  return names.length === otherNames.length &&
+    names.every((name, at) => name === otherNames[at] && isSame((one as Fields)[name], (other as Fields)[name]))
+}
+
 const write = (value: unknown, parents: Array<object>, encodeError?: EncodeError): unknown => {
   if (value === null || typeof value === "string" || typeof value === "boolean") return value
   if (value === undefined) return { $undefined: true }
@@ -43,32 +61,44 @@ const write = (value: unknown, parents: Array<object>, encodeError?: EncodeError
   if (typeof value === "number") return Number.isFinite(value) ? value : { $number: String(value) }
   if (typeof value === "bigint") return { $bigint: String(value) }
   if (typeof value !== "object") throw refusal(`a ${typeof value}`)
-  if (encodeError !== undefined && Builtins.isError(value)) return encodeError(value)
+  const isPlain = Object.getPrototypeOf(value) === Object.prototype
+  if (!isPlain && encodeError !== undefined && Builtins.isError(value)) return encodeError(value)
   if (parents.includes(value)) throw refusal("a circular reference")
   if (parents.length >= depthMax) throw refusal(`a value with more than ${depthMax} levels`, "use a flat list")
   parents.push(value)
-  const json = writeObject(value, (part, name) => {
-    try {
-      return write(part, parents, encodeError)
-    } catch (error) {
-      if (error instanceof Refused && error.path.unshift(name) > pathLengthMax) error.path.pop()
-      throw error
-    }
-  })
+  const json = isPlain || (!Array.isArray(value) && Builtins.isPlain(value))
+    ? writeFields(value as Fields, parents, encodeError)
+    : writeInstance(value, parents, encodeError)
   parents.pop()
   return json
 }
 
-type Part = (value: unknown, name: Path[number]) => unknown
-
-const writeObject = (value: object, part: Part): unknown => {
-  if (Array.isArray(value) || !Builtins.isPlain(value)) return writeInstance(value, part)
-  const fields = Object.entries(value).filter(([, field]) => field !== undefined)
-    .map(([name, field]) => [name, part(field, name)] as const)
-  return fields.length === 1 && tags.has(fields[0]![0]) ? { $object: fields } : Object.fromEntries(fields)
+const writePart = (value: unknown, name: Path[number], parents: Array<object>, encodeError?: EncodeError): unknown => {
+  try {
+    return write(value, parents, encodeError)
+  } catch (error) {
+    if (error instanceof Refused && error.path.unshift(name) > pathLengthMax) error.path.pop()
+    throw error
+  }
 }
 
-const writeInstance = (value: object, part: Part): unknown => {
+/** A large state has thousands of objects, and each call copies them. So this makes no list of entries. */
+const writeFields = (value: Fields, parents: Array<object>, encodeError?: EncodeError): unknown => {
+  let json: Fields = {}
+  let count = 0
+  for (const name in value) {
+    const field = hasOwnProperty.call(value, name) ? value[name] : undefined
+    if (field === undefined) continue
+    const part = writePart(field, name, parents, encodeError)
+    // An assignment would set the prototype.
+    if (name === "__proto__") json = { ...json, [name]: part }
+    else json[name] = part
+    count++
+  }
+  return count === 1 && tags.has(Object.keys(json)[0]!) ? { $object: Object.entries(json) } : json
+}
+
+const writeInstance = (value: object, parents: Array<object>, encodeError?: EncodeError): unknown => {
   const kind = Builtins.kindOf(value)
   if (kind === "Uint8Array") return { $bytes: toBase64(value as Uint8Array) }
   const added = kind && Builtins.addedFieldOf(value)
@@ -79,7 +109,10 @@ const writeInstance = (value: object, part: Part): unknown => {
     )
   }
   if (kind === "Date") return { $date: (value as Date).toJSON() }
-  const elements = Array.from(value as Iterable<unknown>, part)
+  const elements: Array<unknown> = []
+  for (const element of value as Iterable<unknown>) {
+    elements.push(writePart(element, elements.length, parents, encodeError))
+  }
   return kind === "Array" ? elements : kind === "Map" ? { $map: elements } : { $set: elements }
 }
 
@@ -87,12 +120,18 @@ const refusal = (what: string, remedy = "use plain data in its place"): Refused 
   new Refused(`${what} cannot be stored: ${remedy}`)
 
 const read = (json: unknown, decodeError: DecodeError): unknown => {
-  if (Array.isArray(json)) return json.map((part) => read(part, decodeError))
   if (typeof json !== "object" || json === null) return json
-  const fields = Object.entries(json).map(([name, field]) => [name, read(field, decodeError)] as const)
-  const tag = fields.length === 1 ? tags.get(fields[0]![0]) : undefined
-  if (tag !== undefined) return tag(fields[0]![1] as never)
-  const object = Object.fromEntries(fields)
+  if (Array.isArray(json)) return json.map((part) => read(part, decodeError))
+  const object: Fields = { ...json }
+  let count = 0
+  for (const name in object) {
+    if (!hasOwnProperty.call(object, name)) continue
+    const field = object[name]
+    if (typeof field === "object") object[name] = read(field, decodeError)
+    count++
+  }
+  const tag = count === 1 ? tags.get(Object.keys(object)[0]!) : undefined
+  if (tag !== undefined) return tag(Object.values(object)[0] as never)
   return "$error" in object && object.$error === undefined ? decodeError(object) : object
 }
 
