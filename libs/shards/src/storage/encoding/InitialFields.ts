@@ -76,6 +76,19 @@ export const after = (
   return Object.fromEntries([...Object.entries(own), ...entries])
 }
 
+/** A copy of the parts of a state that `after` reads from `before`. A copy of a whole large state would slow each call down. */
+export const excerpt = (own: Fields, fields: Fields, state: unknown): unknown => {
+  if (fields === 0 || !hasFields(state)) return undefined
+  return Object.fromEntries(
+    Object.entries(state).map(([name, value]) => {
+      const entry = entryOf(fields, name)
+      const ownEntry = entryOf(own, name)
+      const isRead = name === "_tag" || name === "id" || (entry !== undefined && ownEntry === undefined)
+      return [name, isRead ? structuredClone(value) : excerpt(below(ownEntry ?? 0), below(entry ?? 0), value)]
+    })
+  )
+}
+
 const entryOf = (fields: Fields, name: string): Fields | Kept | undefined =>
   fields !== 0 && Object.hasOwn(fields, name) ? fields[name] : undefined
 

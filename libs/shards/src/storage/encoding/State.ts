@@ -37,7 +37,7 @@ export interface Opened<A> {
 interface Unknown {
   /** For those that the schema lacks. */
   readonly versions: UnknownFields.Versions | undefined
-  /** For those that `initial` lacks. */
+  /** For those that `initial` lacks. Its `state` is an `InitialFields.excerpt`. */
   readonly others: Required<Pick<Stored, "fields" | "state">> | undefined
 }
 
@@ -212,7 +212,9 @@ const unknownOf = (
   fields: InitialFields.Fields,
   state: unknown
 ): Unknown | undefined => {
-  const others = fields !== own && InitialFields.hasOthers(own, fields) ? structuredClone({ fields, state }) : undefined
+  const others = fields !== own && InitialFields.hasOthers(own, fields)
+    ? { fields: structuredClone(fields), state: InitialFields.excerpt(own, fields, state) }
+    : undefined
   return versions === undefined && others === undefined ? undefined : { versions, others }
 }
 
