@@ -34,8 +34,8 @@ export class DelayedMessages {
       if (this.earliest > now) return Effect.raceFirst(this.moved.wait, RuntimeClock.sleepUntil(this.earliest))
       this.earliest = Infinity
       const move = moving.withPermits(limit)(deliver(store, commits, shard, now, limit))
-      return Effect.map(persistently("deliver delayed messages")(move), (next) => {
-        limit = next <= now ? Math.min(4 * limit, Limits.batchMax) : Limits.movedTimersMin
+      return Effect.map(persistently("deliver delayed messages")(move), ({ left, next }) => {
+        limit = Math.min(Math.max(left, Limits.movedTimersMin), Limits.batchMax)
         this.earliest = Math.min(this.earliest, next)
       })
     })
@@ -43,7 +43,7 @@ export class DelayedMessages {
   }
 }
 
-/** Moves some of the messages that are due. Returns the time of the next one. */
+/** Moves some of the messages that are due. Returns how many of those are left, and the time of the next one. */
 const deliver = Effect.fnUntraced(
   function*({ client, layout }: Store, commits: Commits, shard: string, now: number, limit: number) {
     const prefix = layout.timers(shard)
@@ -52,10 +52,10 @@ const deliver = Effect.fnUntraced(
       then: {
         // Times are digits, and ":" follows them.
         later: Transaction.page({ from: end, to: `${prefix}:`, limit: 1, keysOnly: true }),
-        due: Transaction.page({ from: prefix, to: end, limit })
+        due: Transaction.page({ from: prefix, to: end, limit, count: true })
       }
     })
-    if (!read.succeeded) return now
+    if (!read.succeeded) return { left: 0, next: now }
     const { due, later } = read.results
     const changes = new Changes()
     // An undo may wait for one of them, and a move adds only history.
@@ -73,7 +73,11 @@ const deliver = Effect.fnUntraced(
       Effect.as(false),
       Effect.catchIf(({ reason }) => reason === "Conflict", () => Effect.succeed(true))
     ))
-    if (hasConflict || due.more || moved.length < due.kvs.length) return now
-    return later.kvs.length === 0 ? Infinity : Layout.timeOf(Client.keyText(later.kvs[0]!.key)) || Infinity
+    const left = due.count! - (hasConflict ? 0 : moved.length)
+    if (left > 0) return { left, next: now }
+    return {
+      left,
+      next: later.kvs.length === 0 ? Infinity : Layout.timeOf(Client.keyText(later.kvs[0]!.key)) || Infinity
+    }
   }
 )
