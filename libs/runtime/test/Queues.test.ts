@@ -1,7 +1,8 @@
 /** How much work a runner has on its way to the store. */
 import { assert } from "@effect/vitest"
-import { Array as Arr, Effect, Latch, Schema } from "effect"
+import { Array as Arr, Effect, Latch, Layer, Schema } from "effect"
 import { Rpc } from "effect/rpc"
+import { Workflow } from "effect/workflow"
 import * as Limits from "@dkv/shards/base/Limits"
 import { Actor } from "../src/index.ts"
 import * as Runners from "./Runners.ts"
@@ -74,5 +75,25 @@ test(
     yield* caller.run(Counter.call("urgent").Add())
     assert.isBelow(seen.handlers, backlog.length)
     yield* Runners.until(Effect.sync(() => seen.handlers), (count) => count === backlog.length + 1)
+  })
+)
+
+test(
+  "after a restart, a run does not wait for the backlog of another workflow",
+  Effect.fnUntraced(function*() {
+    const options = { payload: { id: Schema.String }, idempotencyKey: ({ id }: { readonly id: string }) => id }
+    const Chore = Workflow.make("Chore", options)
+    const Urgent = Workflow.make("Urgent", options)
+    let chores = 0
+    const layer = Layer.merge(Chore.toLayer(() => Effect.sync(() => void chores++)), Urgent.toLayer(() => Effect.void))
+    const { owners, process } = yield* Runners.make
+    const caller = yield* process()
+    const backlog = ids(20 * Limits.journalLoadsMax)
+    yield* caller.run(Effect.forEach(backlog, (id) => Chore.execute({ id }, { discard: true }), { concurrency: 200 }))
+    yield* process(layer, {}, { around: (commit) => Effect.delay(commit, 200) })
+    yield* owners
+    yield* Runners.until(Effect.sync(() => chores), (count) => count > 0)
+    yield* caller.run(Urgent.execute({ id: "a" }))
+    assert.isBelow(chores, backlog.length / 2)
   })
 )

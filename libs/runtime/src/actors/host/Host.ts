@@ -144,8 +144,12 @@ export const make = Effect.fnUntraced(function*(
     onCapacity
   })
 
+  /** When each lane was last served. All share the loads of journals, and a backlog that always came first would take each free one. */
+  const turns = new WeakMap<object, number>()
+  let turn = 0
   const admit = (): void => {
     const lanes = mailboxes.unclaimed.filter(({ size }) => size > 0)
+      .sort((one, other) => (turns.get(one) ?? 0) - (turns.get(other) ?? 0))
     const capacity = Limits.queuedMax - ready.size - loads.size() - scheduler.size() - groupCommit.size()
     isHeldBack = false
     for (const lane of lanes) {
@@ -161,6 +165,7 @@ export const make = Effect.fnUntraced(function*(
         const isRun = Format.isPart(address) && !behaviours.has(address.entityType)
         if (isRun ? !runs.admit(entry) : !residents.hasPlace) break
         if (!isRun) residents.attach(residents.use(shard, address), mailbox)
+        turns.set(lane, ++turn)
       }
     }
   }
