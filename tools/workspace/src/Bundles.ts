@@ -64,13 +64,7 @@ export const member = (workspace: string, destination: string): Promise<void> =>
     entryFileNames: `${folders.member}/[name].cjs`,
     chunkFileNames: `${folders.member}/[name].cjs`,
     // A call into another file goes through a getter. So all that a member always needs is in one file.
-    codeSplitting: {
-      groups: [
-        // `WorkerMain` needs this before it loads the member.
-        { name: "first", test: /worker[\\/]Connections\.ts$/, priority: 1 },
-        { name: "member", test: /WorkerMember\.ts$/ }
-      ]
-    },
+    codeSplitting: { groups: [{ name: "member", test: /WorkerMember\.ts$/ }] },
     postFooter: ({ name }) => name === "WorkerMain" ? tracedFiles : "",
     // Names are kept for stack traces.
     minify: { compress: true, mangle: false, codegen: { removeWhitespace: true } }

@@ -195,6 +195,18 @@ it.live("a member in a process outlasts a signal to its group, and ends with its
     assert.deepStrictEqual(yield* client.getString("k", { timeout: "1 minute" }), Option.some("v"))
   }))
 
+it.live("a program that was blocked while its member failed to start gets the reason", () =>
+  Effect.gen(function*() {
+    const options = { name: "a", dataDirectory: yield* temporary, ...anywhere }
+    yield* start(DkvNode.layer(options))
+    const failure = yield* Effect.forkChild(Effect.flip(start(DkvNode.layerProcess(options))))
+    yield* Effect.sleep(100)
+    // From here the event loop goes on with its timers, so a ping is written before anything is read.
+    yield* Effect.yieldNow
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 6000)
+    assert.instanceOf(yield* Fiber.join(failure), DataDirectory.DataDirectoryError)
+  }))
+
 it("the process gets the flags of Node, except those of the program alone", () => {
   const kept = ["--use-openssl-ca", "--conditions", "development", "--max-old-space-size=500"]
   const flags = ["--inspect-brk=9230", "-e", "main()", ...kept, "--input-type", "module"]

@@ -9,12 +9,12 @@ import * as Limits from "../../Limits.ts"
 export interface Packet {
   readonly _tag: "Packet"
   readonly id: number
-  readonly content: Uint8Array<ArrayBuffer> | number | "end" | "close"
+  readonly content: Uint8Array | number | "end" | "close"
 }
 
 /** One side of all connections. */
 export interface Connections {
-  /** Both sides open a connection with the same id. Destroying the stream ends the one at the other side. */
+  /** Both sides open a connection with the same id, from 1 on. Destroying the stream ends the one at the other side. */
   readonly open: (id: number) => Duplex
   readonly receive: (packet: Packet) => void
   /** Call this when the other side is gone. */
@@ -49,7 +49,7 @@ const makeOne = (send: (content: Packet["content"]) => void) => {
       receivedBytes = 0
     },
     writev(chunks, done) {
-      const bytes = joined(chunks.map(({ chunk }) => chunk))
+      const bytes: Uint8Array = chunks.length === 1 ? chunks[0]!.chunk : Buffer.concat(chunks.map(({ chunk }) => chunk))
       sentBytes += bytes.length
       send(bytes)
       if (sentBytes <= Limits.workerUnreadBytesMax) done()
@@ -82,21 +82,4 @@ const makeOne = (send: (content: Packet["content"]) => void) => {
   }
   // An error without a listener would end the program. The reader of the stream gets it, too.
   return { stream: stream.on("error", () => {}), receive }
-}
-
-/** The result has a buffer of its own, which can move to another thread. */
-const joined = (chunks: ReadonlyArray<Uint8Array>): Uint8Array<ArrayBuffer> => {
-  const bytes = Buffer.allocUnsafeSlow(chunks.reduce((sum, { length }) => sum + length, 0))
-  let offset = 0
-  for (const chunk of chunks) {
-    bytes.set(chunk, offset)
-    offset += chunk.length
-  }
-  return bytes
-}
-
-/** The buffers of a message that a thread can give away without a copy. */
-export const movable = (message: { readonly _tag: string }): Array<ArrayBuffer> => {
-  const { content } = message as Partial<Packet>
-  return message._tag === "Packet" && typeof content === "object" ? [content.buffer] : []
 }

@@ -6,9 +6,10 @@
  * has a pool of its own.
  */
 import { spawn } from "node:child_process"
+import type { Socket } from "node:net"
 import { fileURLToPath } from "node:url"
 import { Worker } from "node:worker_threads"
-import { movable } from "./Connections.ts"
+import * as Channels from "./Channels.ts"
 import type { ToMember, ToProgram } from "./Messages.ts"
 
 export interface Listener {
@@ -37,11 +38,12 @@ export const thread: Launcher = {
     let failure: unknown
     // Node refuses a file here if the program has the flag --input-type, which the thread inherits.
     const worker = new Worker(`import(${JSON.stringify(entry.href)})`, { eval: true, name: "dkv" })
-      .on("message", onMessage)
       .on("error", (error) => failure ??= error)
       .on("exit", (code) => onExit(failure ?? new Error(`exit code ${code}`)))
+    const { listen, send } = Channels.ofPort<ToMember, ToProgram>(worker)
+    listen(onMessage)
     return {
-      post: (message) => worker.postMessage(message, movable(message)),
+      post: send,
       kill: () => {
         void worker.terminate()
         worker.unref()
@@ -58,19 +60,20 @@ export const child: Launcher = {
     const flags = flagsFrom([...wordsOf(env.NODE_OPTIONS ?? ""), ...execArgv])
     const started = spawn(execPath, [...ownFlags, ...flags, fileURLToPath(entry)], {
       env: variablesFrom(env),
-      stdio: ["ignore", "ignore", "inherit", "ipc"],
-      serialization: "advanced"
+      stdio: ["ignore", "ignore", "inherit", "pipe"]
     })
-      .on("message", (message) => onMessage(message as ToProgram))
       .on("error", (error) => failure ??= error)
       .on("close", (code, signal) => onExit(failure ?? new Error(signal ?? `exit code ${code}`)))
+    // Without a free file descriptor there is no process and no pipe, and `onExit` reports that.
+    const pipe = started.stdio?.[Channels.pipeDescriptor] as Socket | undefined
+    const channel = pipe && Channels.ofPipe<ToMember, ToProgram>(pipe)
+    channel?.listen(onMessage)
     return {
-      // A message fails only if the process has ended, and `onExit` reports that.
-      post: (message) => void (started.connected && started.send(message, () => {})),
+      post: (message) => channel?.send(message),
       kill: () => {
         started.kill("SIGKILL")
         started.unref()
-        started.channel?.unref()
+        pipe?.unref()
       }
     }
   }

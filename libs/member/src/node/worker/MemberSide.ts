@@ -7,6 +7,7 @@ import { Cause, Deferred, Effect, Exit, FiberSet, Layer, Logger, Option, Queue, 
 import type { Duplex } from "node:stream"
 import { Dkv } from "../../Dkv.ts"
 import * as ClientSide from "../../run/ClientSide.ts"
+import type * as Channels from "./Channels.ts"
 import * as Connections from "./Connections.ts"
 import * as LogRelay from "./LogRelay.ts"
 import * as Messages from "./Messages.ts"
@@ -15,12 +16,7 @@ import * as Messages from "./Messages.ts"
 const idCheckMillis = 2000
 
 /** The way to the program. */
-export interface Channel {
-  readonly send: (message: Messages.ToProgram) => void
-  readonly listen: (listener: (message: Messages.ToMember) => void) => void
-  /** Exits once all messages have left. */
-  readonly end: () => void
-}
+export type Channel = Channels.Channel<Messages.ToProgram, Messages.ToMember>
 
 /** Returns when the member has closed its data. */
 export const run = Effect.fnUntraced(function*(

@@ -45,8 +45,6 @@ export type ToProgram =
   | { readonly _tag: "Stopped"; readonly error: unknown }
   /** The member could not start, or its layer could not close. */
   | { readonly _tag: "Failed"; readonly cause: unknown }
-  /** The last message of a process, which exits once this has left. */
-  | { readonly _tag: "End" }
 
 export interface Status {
   readonly _tag: "Status"
