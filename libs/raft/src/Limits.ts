@@ -131,7 +131,7 @@ export { leadersAtOnce } from "./core/Replication.ts"
 export const messageBytesMax = 1024 * 1024
 export const messageEntriesMax = 65_536
 
-/** If no append has carried a new commit index to a follower after this time, a heartbeat does. An idle leader does not wait. */
+/** If no append has carried a new commit index to a follower after this time, a heartbeat does. An idle leader waits less. */
 export const commitDelayMillis = 5
 
 /** Commands and payload bytes applied in one batch. */

@@ -19,7 +19,7 @@ export interface Settings {
   readonly heartbeatMillis: number
   /**
    * How long a busy leader waits for an append that carries a new commit index. After that it sends the commit index in a
-   * heartbeat. An idle leader does so at once.
+   * heartbeat. An idle leader does so once it has applied the entry.
    */
   readonly commitDelayMillis: number
   /** Unacknowledged messages per peer. */

@@ -59,6 +59,9 @@ export interface Heartbeat {
   readonly round: number
 }
 
+/** The round of a heartbeat that only carries a commit index. It confirms nothing, so it needs no reply. */
+export const noRound = 0
+
 export interface HeartbeatReply {
   readonly _tag: "HeartbeatReply"
   readonly term: Term

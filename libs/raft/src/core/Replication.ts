@@ -12,7 +12,7 @@ import { overheadBytes } from "./Entry.ts"
 import type { Applied, Connected, FromPeer, Propose, Sent, Unreachable, Unsent, Written } from "./Input.ts"
 import { invariant } from "./Invariant.ts"
 import * as Membership from "./Membership.ts"
-import type { Append, AppendReply, Heartbeat } from "./Message.ts"
+import { type Append, type AppendReply, type Heartbeat, noRound } from "./Message.ts"
 import * as OwnEntry from "./OwnEntry.ts"
 import type { Progress } from "./Progress.ts"
 import * as Quorum from "./Quorum.ts"
@@ -187,10 +187,11 @@ export const settle = (core: CoreState): void => {
 }
 
 /**
- * All is committed, and writes have lately come one at a time. Then the next write may wait for a watch at a follower, as the first
- * step of a workflow does. A busy leader also has moments with nothing to commit, but its next append follows soon.
+ * All is applied, and writes have lately come one at a time. Then the next write may wait for a watch at a follower, as the first
+ * step of a workflow does. A busy leader also has moments with nothing to commit, but its next append follows soon. Before
+ * the entry is applied, the heartbeats would delay the answer to its caller.
  */
-const isIdle = (core: CoreState): boolean => core.commitIndex === core.log.lastIndex && core.now >= core.busyUntil
+const isIdle = (core: CoreState): boolean => core.appliedIndex === core.log.lastIndex && core.now >= core.busyUntil
 
 /** The highest index at which a member's log is known to be durable and to agree with this leader's. */
 const durableIndexOf = (core: CoreState, id: MemberId): LogIndex =>
@@ -267,7 +268,7 @@ export const onCommitTimer = (core: CoreState): void => {
 const sendCommit = (core: CoreState): void => {
   core.commitDeadline = Infinity
   for (const progress of core.progress.values()) {
-    if (needsCommit(core, progress)) Tracker.sendHeartbeat(core, progress)
+    if (needsCommit(core, progress)) Tracker.sendHeartbeat(core, progress, noRound)
   }
 }
 
@@ -342,7 +343,7 @@ export const onHeartbeat = (core: CoreState, { from, message }: FromPeer<Heartbe
   if (!acceptLeader(core, from, message.term)) return
   core.commitTo(message.commit)
   if (core.out.configurationChanged) RoleChange.followConfiguration(core)
-  core.send(from, { _tag: "HeartbeatReply", term: core.term, round: message.round })
+  if (message.round !== noRound) core.send(from, { _tag: "HeartbeatReply", term: core.term, round: message.round })
   StateDamage.askForState(core, from)
 }
 

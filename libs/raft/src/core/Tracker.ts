@@ -42,14 +42,14 @@ export const followConfiguration = (core: CoreState): void => {
 export const broadcastHeartbeat = (core: CoreState): void => {
   core.round++
   Lease.roundSent(core)
-  for (const progress of core.progress.values()) sendHeartbeat(core, progress)
+  for (const progress of core.progress.values()) sendHeartbeat(core, progress, core.round)
 }
 
 /** The commit index in a heartbeat never exceeds what the member is known to have (rule 16 in `tools/e2e/test/known/Rules.md`). */
-export const sendHeartbeat = (core: CoreState, progress: Progress): void => {
+export const sendHeartbeat = (core: CoreState, progress: Progress, round: number): void => {
   const commit = Math.min(progress.match, core.commitIndex)
   progress.sentCommit = Math.max(progress.sentCommit, commit)
-  core.send(progress.id, { _tag: "Heartbeat", term: core.term, commit, round: core.round })
+  core.send(progress.id, { _tag: "Heartbeat", term: core.term, commit, round })
 }
 
 /** Any reply. A leader steps down on a higher term, and ignores replies of a lower one. */

@@ -1,5 +1,6 @@
 /** When an entry counts as committed, and who learns of it. Raft paper §5.3, §5.4.2. */
 import { assert, describe, it } from "vitest"
+import { noRound } from "../../src/core/Message.ts"
 import { idOf, memberOf } from "../support/Cluster.ts"
 import { append, Script } from "../support/Script.ts"
 
@@ -185,13 +186,30 @@ describe("commit", () => {
     }
   })
 
-  it("an idle leader sends a commit index at once, and waits again after overlapping writes", () => {
+  it("a heartbeat that only carries a commit index gets no reply", () => {
+    const script = three()
+    script.elect(1)
+    const replies = (round: number): number => {
+      const { core } = script.node(2)
+      core.begin(script.now, 0.5)
+      const message = { _tag: "Heartbeat", term: core.term, commit: core.commitIndex, round } as const
+      core.step({ _tag: "Message", from: core.leader, message })
+      return core.settle().messages.length
+    }
+    assert.strictEqual(replies(noRound), 0)
+    assert.strictEqual(replies(1), 1)
+  })
+
+  it("an idle leader sends a commit index once it has applied it, and waits again after overlapping writes", () => {
     const script = three()
     script.elect(1)
     const { core } = script.node(1)
     Object.assign(core, { settings: { ...core.settings, commitDelayMillis: 5 } })
     const lagAfter = (...commands: Array<string>): number => {
       for (const command of commands) script.propose(1, command)
+      script.run()
+      assert.isBelow(script.core(2).commitIndex, core.commitIndex)
+      script.node(1).step({ _tag: "Applied", index: core.commitIndex }, script.now)
       script.run()
       return core.commitIndex - script.core(2).commitIndex
     }
