@@ -1,5 +1,5 @@
 /** Answers callers in a separate turn of the scheduler, so that their next steps do not run inside the event loop. */
-import { Effect } from "effect"
+import type { Effect } from "effect"
 import type { Wakeup } from "./Wakeup.ts"
 
 /** Answers callers in a separate turn, all that are ready at once. */
@@ -19,8 +19,11 @@ export class Completer {
   }
 
   /** The actor. */
-  get run(): Effect.Effect<never> {
-    return Effect.forever(Effect.andThen(this.wakeup.wait, Effect.sync(() => this.flush())))
+  get run(): Effect.Effect<void> {
+    return this.wakeup.repeat(() => {
+      this.flush()
+      return true
+    })
   }
 
   /** Answers the callers that are ready. Later ones get their answer at once, because the actor no longer runs. */

@@ -9,17 +9,12 @@ export class Wakeup {
   /** Waits until `ringUnsafe` is called. Returns at once if that happened since the last wait. */
   readonly wait: Effect.Effect<void>
   private readonly dispatcher: Scheduler.SchedulerDispatcher
-  private resume: ((effect: Effect.Effect<void>) => void) | undefined
+  private waiter: (() => void) | undefined
   private rung = false
 
   constructor(dispatcher: Scheduler.SchedulerDispatcher) {
     this.dispatcher = dispatcher
-    const sleep = Effect.callback<void>((resume) => {
-      this.resume = resume
-      return Effect.sync(() => {
-        this.resume = undefined
-      })
-    })
+    const sleep = this.repeat(() => false)
     this.wait = Effect.suspend(() => {
       if (!this.rung) return sleep
       this.rung = false
@@ -27,18 +22,46 @@ export class Wakeup {
     })
   }
 
+  /**
+   * Calls `work` after each ring, until it returns false. If it throws, the effect dies. The fiber sleeps meanwhile, because
+   * to resume it costs more than a short piece of work.
+   */
+  repeat(work: () => boolean): Effect.Effect<void> {
+    return Effect.callback<void>((resume) => {
+      this.waiter = () => {
+        const exit = exitOf(work)
+        if (exit === undefined) return
+        this.waiter = undefined
+        resume(exit)
+      }
+      if (this.rung) this.dispatcher.scheduleTask(this.wake, 0)
+      return this.leave
+    })
+  }
+
   ringUnsafe(): void {
     if (this.rung) return
     this.rung = true
-    if (this.resume !== undefined) this.dispatcher.scheduleTask(this.wake, 0)
+    if (this.waiter !== undefined) this.dispatcher.scheduleTask(this.wake, 0)
   }
 
   private readonly wake = (): void => {
-    const resume = this.resume
-    if (resume === undefined) return
-    this.resume = undefined
+    if (this.waiter === undefined || !this.rung) return
     this.rung = false
-    resume(Effect.void)
+    this.waiter()
+  }
+
+  private readonly leave = Effect.sync(() => {
+    this.waiter = undefined
+  })
+}
+
+/** Undefined if the work goes on. */
+const exitOf = (work: () => boolean): Effect.Effect<void> | undefined => {
+  try {
+    return work() ? undefined : Effect.void
+  } catch (defect) {
+    return Effect.die(defect)
   }
 }
 

@@ -22,14 +22,11 @@ export const serve = (member: NodeContext): Effect.Effect<RoleName> =>
   Effect.suspend(() => {
     const { core, mailbox } = member
     const epoch = core.epoch
-    return Effect.map(
-      Effect.whileLoop({
-        while: () => core.epoch === epoch,
-        body: () => Effect.andThen(mailbox.wakeup.wait, Effect.sync(() => turn(member))),
-        step: () => {}
-      }),
-      () => core.role
-    )
+    const turns = mailbox.wakeup.repeat(() => {
+      turn(member)
+      return core.epoch === epoch
+    })
+    return Effect.map(turns, () => core.role)
   })
 
 const turn = (member: NodeContext): void => {
@@ -75,13 +72,15 @@ const carryOut = (member: NodeContext, out: Outputs, time: number): void => {
     member.proposals.truncated(out.truncatedFrom)
     member.stages.truncated(out.truncatedFrom)
   }
-  if (out.writes.length > 0) {
-    LogWrites.orderWrites(member, out, time)
+  const writes = out.writes.length > 0 ? LogWrites.prepare(member, out, time) : undefined
+  if (writes !== undefined) {
     member.cache.evict(core.durableIndex, Limits.cacheBacklogBytesMax, Limits.cacheBacklogEntriesMax)
   }
   member.cache.evict(core.releasableIndex, 0, 0)
   Sending.sendMessages(member, out)
   for (const permit of out.permits) Replicator.handOver(slotOf(member, permit.peer), permit)
+  // The appends leave first, because their way to a disk is the longer one.
+  if (writes !== undefined) member.logWriter.orderUnsafe(writes, core.writeNumber)
   if (core.commitDeadline !== Infinity) member.commitWakeup.ringUnsafe()
   applier.advanceUnsafe(core.applicableIndex)
   for (const { group, reason } of out.refusals) {

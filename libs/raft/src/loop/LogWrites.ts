@@ -1,4 +1,4 @@
-/** Turns the numbered writes of the core into entries with their payloads, and passes them to the log writer. */
+/** Turns the numbered writes of the core into entries with their payloads, for the cache and the log writer. */
 import * as ConfigurationCodec from "../codec/ConfigurationCodec.ts"
 import * as SessionCodec from "../codec/SessionCodec.ts"
 import { EntryKind } from "../core/Entry.ts"
@@ -9,8 +9,8 @@ import type { LogWrite } from "../LogStore.ts"
 import type { NodeContext } from "./NodeContext.ts"
 import type { Purpose } from "../PeerMessage.ts"
 
-export const orderWrites = (member: NodeContext, out: Outputs, time: number): void => {
-  const { cache, core, logWriter, proposals } = member
+export const prepare = (member: NodeContext, out: Outputs, time: number): ReadonlyArray<LogWrite> => {
+  const { cache, core, proposals } = member
   const writes: Array<LogWrite> = []
   let fresh: Array<Entry.Entry> = []
   const close = () => {
@@ -67,7 +67,7 @@ export const orderWrites = (member: NodeContext, out: Outputs, time: number): vo
     }
   }
   close()
-  logWriter.orderUnsafe(writes, core.writeNumber)
+  return writes
 }
 
 /** The kind of a group's first entry depends on the purpose of the group. */

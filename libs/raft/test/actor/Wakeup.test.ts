@@ -30,6 +30,34 @@ describe("wake-up", () => {
       assert.strictEqual(woken, 1)
     }))
 
+  it.effect("repeated work runs once for each ring, also for an earlier one, and its defect ends the waiter", () =>
+    Effect.gen(function*() {
+      const wakeup = yield* Wakeup.make
+      let rounds = 0
+      wakeup.ringUnsafe()
+      yield* wakeup.repeat(() => {
+        wakeup.ringUnsafe()
+        return ++rounds < 3
+      })
+      assert.strictEqual(rounds, 3)
+      const broken = wakeup.repeat(() => {
+        throw "broken"
+      })
+      assert.strictEqual(yield* Effect.catchDefect(Effect.as(broken, undefined), Effect.succeed), "broken")
+    }))
+
+  it.effect("repeated work ends with an interruption, and the ring stays for the next waiter", () =>
+    Effect.gen(function*() {
+      const wakeup = yield* Wakeup.make
+      let rounds = 0
+      const waiter = yield* Effect.forkChild(wakeup.repeat(() => ++rounds > 0), { startImmediately: true })
+      wakeup.ringUnsafe()
+      yield* Fiber.interrupt(waiter)
+      yield* Effect.yieldNow
+      yield* wakeup.wait
+      assert.strictEqual(rounds, 0)
+    }))
+
   it.effect("a ring while the waiter works wakes it once more", () =>
     Effect.gen(function*() {
       const wakeup = yield* Wakeup.make
