@@ -73,9 +73,14 @@ export class BatchConnection {
       body: () => this.decidesToRead() ? pull : Effect.andThen(untilRoom, pull),
       step: (chunks) => this.receive(chunks)
     })
+    const flush = this.outbox.flush(writer)
+    // Other replies may become ready in this turn, and then share the write.
+    const flushSoon = Effect.suspend(() =>
+      this.load.operations > this.outbox.operations ? Effect.andThen(Effect.yieldNow, flush) : flush
+    )
     const write = Effect.whileLoop({
       while: () => true,
-      body: () => Effect.andThen(this.outbox.filled.wait, Effect.andThen(Effect.yieldNow, this.outbox.flush(writer))),
+      body: () => Effect.andThen(this.outbox.filled.wait, flushSoon),
       step: () => {
         if (this.isClosing || this.isEnding) this.idled.raise()
       }

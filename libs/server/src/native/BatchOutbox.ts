@@ -17,9 +17,9 @@ export class BatchOutbox {
   isWriting = false
   /** Only grows, so that progress can be detected. */
   writesDone = 0
+  /** Operations of the replies that wait for a write. */
+  operations = 0
   private frames: Array<Uint8Array> = []
-  /** Operations of the replies in `frames`. */
-  private operations = 0
   private bytes = 0
   /** The unsent rest of a frame that was written in part. */
   private rest: Uint8Array = Bytes.empty
