@@ -14,12 +14,14 @@ export class Reader {
   declare offset: number
   declare readonly bytes: Uint8Array
   declare private lazyView: DataView | undefined
+  declare private lazyBuffer: ArrayBufferLike | undefined
 
   constructor(bytes: Uint8Array) {
     this.failed = false
     this.offset = 0
     this.bytes = bytes
     this.lazyView = undefined
+    this.lazyBuffer = undefined
   }
 
   /** Made at its first use: it costs more than to read a short message. */
@@ -68,7 +70,8 @@ export class Reader {
   take(length: number): Uint8Array {
     if (length === 0) return empty
     const at = this.advance(length)
-    return at < 0 ? empty : new Uint8Array(this.bytes.buffer, this.bytes.byteOffset + at, length)
+    // The getter `buffer` is a call into V8's runtime.
+    return at < 0 ? empty : new Uint8Array(this.lazyBuffer ??= this.bytes.buffer, this.bytes.byteOffset + at, length)
   }
 
   /** Moves `offset` past `length` bytes, and returns their start. If there are fewer, it fails and returns -1. */

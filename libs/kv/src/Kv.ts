@@ -153,7 +153,12 @@ const loading = <Op, A>(
 ): Effect.Effect<A, RaftError> =>
   prefetch === undefined || ops.length > Limits.prefetchOpsMax
     ? effect
-    : Effect.andThen(prefetch(ops.flatMap(keysOf)), effect)
+    : Effect.andThen(prefetch(keysOfAll(ops, keysOf)), effect)
+
+/** Lazy, because most prefetches need no keys. */
+function* keysOfAll<Op>(ops: ReadonlyArray<Op>, keysOf: (op: Op) => ReadonlyArray<string>): Iterable<string> {
+  for (const op of ops) yield* keysOf(op)
+}
 
 /** A range is not loaded in advance. */
 const singleKey = (op: WriteOp | RangeOp): ReadonlyArray<string> =>

@@ -30,10 +30,10 @@ export class KvReader extends Context.Service<KvReader, {
    * Optional: begins to load what is stored under these keys, which a command or a read needs soon. A key has one
    * character per byte.
    */
-  readonly prefetch?: (keys: ReadonlyArray<string>) => Effect.Effect<void>
+  readonly prefetch?: (keys: Iterable<string>) => Effect.Effect<void>
 
   /** Optional: the same with their values, for a read. */
-  readonly prefetchValues?: (keys: ReadonlyArray<string>) => Effect.Effect<void>
+  readonly prefetchValues?: (keys: Iterable<string>) => Effect.Effect<void>
 
   /** Revision of the last applied change. */
   readonly revision: Effect.Effect<number>

@@ -17,13 +17,14 @@ export const make = (
   store: Store,
   scope: Scope.Scope,
   need: Need
-): (keys: ReadonlyArray<string>) => Effect.Effect<void> => {
+): (keys: Iterable<string>) => Effect.Effect<void> => {
   let running = 0
   const begun = Effect.sync(() => void running++)
   const ended = Effect.sync(() => void running--)
-  return (keys) =>
+  return (wanted) =>
     Effect.suspend(() => {
       if (need === "rows" && store.rows.index.isComplete) return Effect.void
+      const keys = [...wanted]
       if (running >= Limits.prefetchLoadsMax || keys.length > Limits.prefetchKeysMax) return Effect.void
       const loading = load(store, keys.filter((key) => key.length <= Limits.keyBytesMax), need)
       if (loading === undefined) return Effect.void

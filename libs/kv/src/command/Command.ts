@@ -161,11 +161,15 @@ export const transactionOf = (data: Uint8Array): Operation.Transaction | undefin
 }
 
 const hasValidKeys = ({ conditions, failure, success }: Operation.Transaction): boolean =>
-  [...conditions, ...success, ...failure].every((part) =>
-    "_tag" in part && part._tag === "Transaction"
-      ? hasValidKeys(part)
-      : !("key" in part) || (part.key.length > 0 && part.key.length <= Limits.commandKeyBytesMax)
-  )
+  conditions.every(hasValidKey) && success.every(isValidStep) && failure.every(isValidStep)
+
+const isValidStep = (step: Operation.Step): boolean =>
+  step._tag === "Transaction"
+    ? hasValidKeys(step)
+    : step._tag === "Grant" || step._tag === "Revoke" || hasValidKey(step)
+
+const hasValidKey = ({ key }: { readonly key: Uint8Array }): boolean =>
+  key.length > 0 && key.length <= Limits.commandKeyBytesMax
 
 const bytesOf = (op: WriteOp): number => {
   switch (op._tag) {

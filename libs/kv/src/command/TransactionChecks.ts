@@ -19,8 +19,7 @@ export const check = (transaction: Operation.Transaction): Invalid | undefined =
   if (excess !== undefined) return refuse(excess)
   const fault = partsFault(transaction, Limits.transactionOperationsMax)
   if (fault !== undefined) return fault
-  const changes = changesOf(transaction.success) ?? "twice"
-  return changes === "twice" || changesOf(transaction.failure) === undefined
+  return changesOf(transaction.success) === undefined || changesOf(transaction.failure) === undefined
     ? refuse("the transaction puts a key twice, or puts and deletes it: write each key once")
     : undefined
 }
@@ -78,14 +77,17 @@ const optionsFault = (
 }
 
 interface Changes {
-  readonly puts: Set<string>
+  readonly puts: ReadonlySet<string>
   /** Single keys are apart from ranges, so that a put is not compared with each of them. */
-  readonly deletes: Set<string>
-  readonly ranges: Array<Range>
+  readonly deletes: ReadonlySet<string>
+  readonly ranges: ReadonlyArray<Range>
 }
+
+const noChanges: Changes = { puts: new Set(), deletes: new Set(), ranges: [] }
 
 /** What the operations may change on any path. Undefined if they change a key twice. */
 const changesOf = (steps: ReadonlyArray<Operation.Step>): Changes | undefined => {
+  if (steps.length === 0) return noChanges
   const puts = new Set<string>()
   const deletes = new Set<string>()
   const ranges: Array<Range> = []
