@@ -148,7 +148,10 @@ export const every = asCondition(
   "every",
   { range: Is.range, condition: TransactionArguments.condition },
   (range: KeyRange, { condition }: Condition): Condition => ({
-    condition: Effect.flatMap(condition, (one) => Effect.mapEager(boundsOf(range), (bounds) => ({ ...one, ...bounds })))
+    condition: Effect.flatMapEager(
+      condition,
+      (one) => Effect.mapEager(boundsOf(range), (bounds) => ({ ...one, ...bounds }))
+    )
   })
 )
 
@@ -342,10 +345,10 @@ export const encode = (
 ): Effect.Effect<Operation.Transaction, ClientError> => {
   const steps = allEager([operationsOf(then), operationsOf(otherwise)])
   const checked = allEager(conditions.map(({ condition }) => condition))
-  return Effect.flatMap(
+  return Effect.flatMapEager(
     checked,
     (conditions) =>
-      Effect.map(steps, ([success, failure]) => ({
+      Effect.mapEager(steps, ([success, failure]) => ({
         _tag: "Transaction",
         conditions,
         success: success!,
@@ -359,16 +362,19 @@ export const decode = <Then extends Steps, Else extends Steps>(
   transaction: Transaction<Then, Else>,
   { results, revision, succeeded }: Operation.TransactionResult
 ): Option.Option<Outcome<Then, Else>> => {
-  const steps = Object.entries((succeeded ? transaction.then : transaction.else) ?? {})
-  if (steps.length !== results.length) return Option.none()
-  const named: Array<readonly [string, unknown]> = []
-  for (const [position, [name, { read }]] of steps.entries()) {
-    const result = read(results[position]!)
+  const steps: Steps = (succeeded ? transaction.then : transaction.else) ?? {}
+  const names = Object.keys(steps)
+  if (names.length !== results.length) return Option.none()
+  // A copy has all names already, even `__proto__`, and is quicker to fill than a new object.
+  const named: Record<string, unknown> = { ...steps }
+  for (let position = 0; position < names.length; position++) {
+    const name = names[position]!
+    const result = steps[name]!.read(results[position]!)
     if (Option.isNone(result)) return Option.none()
-    named.push([name, result.value])
+    named[name] = result.value
   }
   // The names and results are those of the steps.
-  return Option.some({ revision, succeeded, results: Object.fromEntries(named) } as Outcome<Then, Else>)
+  return Option.some({ revision, succeeded, results: named } as Outcome<Then, Else>)
 }
 
 /** `Effect.all` without a fiber if all values are known. A fiber would take more time than the rest of a call. */
