@@ -53,12 +53,18 @@ const hasFolder = (path) => {
  * While a member starts, most objects stay in use. From that, V8 would learn to allocate short-lived objects in the old
  * generation. Its helper threads would take CPU time from other members and clients on a small machine, and heaps of
  * this size hardly need them.
+ *
+ * Most code of a member runs once for each batch, and not for each key. By default V8 optimizes it only after many thousand
+ * batches, and a lone write needs a third more CPU time until then. So it optimizes about five times as early.
  */
 const serverFlags = [
   "--v8-pool-size=1",
   "--max-semi-space-size=8",
   "--heap-growing-percent=100",
-  "--no-allocation-site-pretenuring"
+  "--no-allocation-site-pretenuring",
+  "--invocation-count-for-maglev=100",
+  "--invocation-count-for-turbofan=600",
+  "--minimum-invocations-after-ic-update=100"
 ]
 
 /**

@@ -84,7 +84,10 @@ export const ownFlags: ReadonlyArray<string> = [
   "--v8-pool-size=1",
   "--max-semi-space-size=8",
   "--heap-growing-percent=100",
-  "--no-allocation-site-pretenuring"
+  "--no-allocation-site-pretenuring",
+  "--invocation-count-for-maglev=100",
+  "--invocation-count-for-turbofan=600",
+  "--minimum-invocations-after-ic-update=100"
 ]
 
 export const ownVariables = {
