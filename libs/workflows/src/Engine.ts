@@ -1,21 +1,20 @@
 /** Effect's `WorkflowEngine`. Within a run, its calls become steps of the journal. Elsewhere they are requests to the store. */
 import type { Start } from "./journal/StartBatches.ts"
-import { type Cause, Context, Duration, Effect, Exit, Fiber, Option, Pull, Result, Schedule, type Scope } from "effect"
-import { ClusterSchema, Entity, type EntityId } from "effect/cluster"
+import { type Cause, Context, Duration, Effect, Exit, Option, Result, Schedule, type Scope } from "effect"
+import { ClusterSchema, type EntityId } from "effect/cluster"
 import { type Activity, Workflow, WorkflowEngine } from "effect/workflow"
 import * as Spans from "@dkv/shards/base/Spans"
 import * as Limits from "@dkv/shards/base/Limits"
 import * as Names from "@dkv/shards/base/Names"
-import type { Subscribe, Subscription } from "@dkv/shards/delivery/ReplyWatch"
-import { persistently, untilAnswered } from "@dkv/shards/base/Retries"
-import * as Reserve from "@dkv/shards/storage/space/Reserve"
+import type { Subscribe } from "@dkv/shards/delivery/ReplyWatch"
+import { persistently } from "@dkv/shards/base/Retries"
 import * as Changes from "@dkv/shards/storage/Changes"
-import { orPersistenceError, persistenceError } from "@dkv/shards/storage/Commits"
+import { orPersistenceError } from "@dkv/shards/storage/Commits"
 import type { Address } from "@dkv/shards/storage/Layout"
 import { type Body, Current, type Definition, nothing } from "./body/Body.ts"
 import * as RunIds from "./body/RunIds.ts"
 import { Within } from "./body/Task.ts"
-import { RepeatedRequests } from "./RepeatedRequests.ts"
+import { RepeatedRequests } from "./starts/RepeatedRequests.ts"
 import * as Exits from "./journal/Exits.ts"
 import * as Format from "./journal/Format.ts"
 import * as RunRequests from "./journal/RunRequests.ts"
@@ -31,13 +30,13 @@ import * as Steps from "./steps/Steps.ts"
 import { inRun, match, once, read } from "./steps/ActorSteps.ts"
 import * as WaitSteps from "./steps/WaitSteps.ts"
 import { CallingUser } from "@dkv/shards/base/CallingUser"
-import { InWorker } from "@dkv/shards/storage/space/Overdraft"
 import * as KeptFrames from "./body/KeptFrames.ts"
 import * as Globals from "./turns/Globals.ts"
 import * as AsyncContexts from "@dkv/shards/base/AsyncContexts"
 import * as FirstPayload from "./journal/FirstPayload.ts"
 import * as NextRun from "./starts/NextRun.ts"
 import * as StartRequests from "./starts/StartRequests.ts"
+import { begin, call, type Differs, type Ended, refuseOther } from "./starts/Execution.ts"
 
 type Engine = WorkflowEngine.WorkflowEngine["Service"]
 
@@ -52,12 +51,6 @@ type Execution = Parameters<Engine["execute"]>[1]
 
 interface OwnParts extends Parts {
   readonly duplicates: RepeatedRequests<Ended>
-}
-
-/** A result, and the start of the run that has given it. */
-interface Ended {
-  readonly exit: Exits.Json
-  readonly run: Pick<Format.Row["envelope"], "address" | "requestId">
 }
 
 export const make = (given: Parts): Engine => {
@@ -313,88 +306,6 @@ const deferredResult = (
     for (const [key, ranges] of Object.entries(stored.numbers ?? {})) numbering.skip(key, ranges)
     return yield* WaitSteps.event(body, deferred, { isOwn: true, isOptional: !isReplayed })
   }))
-
-type Differs = (found: RunRequests.Found) => boolean
-
-/** A run that is being replaced no longer has its key. */
-const refuseOther = (found: RunRequests.Found | undefined, start: Format.Row, differs: Differs): Effect.Effect<void> =>
-  found !== undefined && !found.isReplaced && differs(found) ? Effect.die(FirstPayload.refusal(start)) : Effect.void
-
-/** Starts a run. Returns the one that was there before, if any. A caller that waits gives its `replies`. */
-const begin = Effect.fnUntraced(function*(parts: OwnParts, start: Format.Row, replies?: Subscription) {
-  const hasSpace = yield* parts.reserve.forNewWork(2 * JSON.stringify(start).length)
-  // The commit of a handler needs the fence of its shard, and its rank in a full store.
-  const isInHandler = (yield* InWorker) || Option.isSome(yield* Effect.serviceOption(Entity.CurrentAddress))
-  if (hasSpace && !isInHandler) {
-    const reply = replies !== undefined
-      ? yield* OfferedStart.send(parts.offer, start)
-      : "declined"
-    if (reply === "started" || (reply === "declined" && (yield* parts.start(start)))) return undefined
-    const found = yield* parts.duplicates.lookUp(RunRequests.find(parts.store, start.envelope.address))
-    if (found !== undefined) return found.start.envelope.requestId === start.envelope.requestId ? undefined : found
-    // With a short retention, the run may have finished and gone.
-    if (reply === "unknown" && (yield* replies!.hasNews)) return undefined
-  }
-  while (!hasSpace || !(yield* RunRequests.start(parts, start))) {
-    const found = yield* RunRequests.find(parts.store, start.envelope.address)
-    if (found !== undefined) return found
-    if (!hasSpace) {
-      const message = `${Format.titleOf(start)} was not started: ${yield* parts.reserve.explain}`
-      return yield* persistenceError(new Reserve.NoRoom({ message }))
-    }
-  }
-  return undefined
-}, orPersistenceError)
-
-/** Starts a run, and waits for its end. A watch brings that, so the schedule only limits the wait for a suspended run. */
-const call = Effect.fnUntraced(
-  function*(parts: OwnParts, start: Format.Row, differs: Differs, schedule: Execution["suspendedRetrySchedule"]) {
-    let replies = yield* parts.subscribe(start.envelope.requestId)
-    let earlier = yield* begin(parts, start, replies)
-    while (earlier?.isReplaced === true) {
-      yield* untilAnswered(RunRequests.awaitReplacement(parts.store, earlier.start))
-      earlier = yield* begin(parts, start)
-    }
-    yield* refuseOther(earlier, start, differs)
-    const { address, requestId } = (earlier?.start ?? start).envelope
-    const run = { address, requestId }
-    if (earlier?.result?._tag === "Complete") return { exit: earlier.result.exit, run }
-    if (earlier !== undefined) yield* (replies = yield* parts.subscribe(earlier.start.envelope.requestId)).read
-    let exhausted: Fiber.Fiber<never> | undefined
-    while (true) {
-      const { nextOrGap } = replies
-      const news = yield* exhausted === undefined ? nextOrGap : Effect.raceFirst(nextOrGap, Fiber.join(exhausted))
-      if (news === undefined) {
-        yield* checkStillStored(parts, earlier?.start ?? start)
-        continue
-      }
-      const result = Format.resultOf(news)
-      if (result?._tag === "Complete") return { exit: result.exit, run }
-      if (schedule === undefined) continue
-      exhausted ??= yield* Effect.flatMap(Schedule.toStepWithSleep(schedule), (step) => Effect.forever(step(undefined)))
-        .pipe(
-          Pull.catchDone(() =>
-            Effect.die(`${Format.nameOf(start.envelope.address)}.execute: suspendedRetrySchedule exhausted`)
-          ),
-          Effect.forkScoped
-        )
-    }
-  },
-  Effect.scoped,
-  orPersistenceError,
-  Effect.orDie
-)
-
-const checkStillStored = Effect.fnUntraced(function*({ duplicates, store }: OwnParts, start: Format.Row) {
-  const found = yield* duplicates.lookUp(untilAnswered(RunRequests.find(store, start.envelope.address)))
-  if (found?.start.envelope.requestId === start.envelope.requestId) return
-  return yield* Effect.die(
-    new Error(
-      `${Format.titleOf(start)} is no longer in the store. A restore has undone its start, or it has finished ` +
-        "and was removed during an outage. Check its effects before you start it again"
-    )
-  )
-})
 
 const waitsInTransaction = ({ _tag }: Workflow.Any): Error =>
   new Error(

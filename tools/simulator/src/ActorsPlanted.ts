@@ -272,7 +272,7 @@ export const planted: ReadonlyArray<Planted> = [
     name: "recover lines without writing the start again",
     breaks: [rules.handover, rules.kept],
     file: sharedJournal,
-    find: "      Transaction.put(stored.key, stored.value),\n",
+    find: "      Transaction.put(stored.key, Records.encode(listed)),\n",
     replace: ""
   },
   {
@@ -295,6 +295,41 @@ export const planted: ReadonlyArray<Planted> = [
     file: "libs/runtime/src/admin/runs/RunQueries.ts",
     find: "SharedJournal.mayHaveLines(journal)",
     replace: "false"
+  },
+    {
+    name: "recover a direct start without listing it",
+    breaks: [rules.listed],
+    file: sharedJournal,
+    find: "...start.isDirect ? [Transaction.put(layout.run(",
+    replace: "...start.isDirect && !start.isDirect ? [Transaction.put(layout.run("
+  },
+  {
+    name: "end a short run without its list",
+    breaks: [rules.listed],
+    file: "libs/workflows/src/journal/short/SharedLists.ts",
+    find: "putTogether(layout, changes, some)",
+    replace: "putTogether(layout, changes, [some[0]])"
+  },
+  {
+    name: "answer before the end of a short run has committed",
+    breaks: [rules.answer, rules.kept, rules.listed],
+    file: "libs/workflows/src/owner/RunWrites.ts",
+    find: "    this.takeLines(changes, young, exit)\n",
+    replace: "    young.answer(exit)\n    this.takeLines(changes, young, exit)\n"
+  },
+  {
+    name: "purge a short run, and leave it in its list",
+    breaks: [rules.purged],
+    file: "libs/workflows/src/journal/short/ShortRuns.ts",
+    find: "unlist(changes, mayPut)",
+    replace: "unlist(changes, false)"
+  },
+  {
+    name: "purge a run, and leave its lines",
+    breaks: [rules.purged],
+    file: sharedJournal,
+    find: "if (!runs.some(([other]) => other === key)) continue",
+    replace: "if (key !== \"\") continue"
   },
   {
     name: "take over beside an older runner",

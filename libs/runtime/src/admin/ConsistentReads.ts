@@ -7,7 +7,7 @@ import { Effect, Predicate } from "effect"
 import * as Limits from "@dkv/shards/base/Limits"
 import type { Store } from "@dkv/shards/storage/Store"
 
-/** `use` gets a store whose `page`, `count` and `getMany` read the present revision. It runs again if that is compacted meanwhile. */
+/** `use` gets a store whose `page`, `stream`, `count` and `getMany` read the present revision. It runs again if that is compacted meanwhile. */
 export const read = <A, E>(
   { client, layout }: Store,
   use: (snapshot: Store) => Effect.Effect<A, E>
@@ -19,6 +19,7 @@ export const read = <A, E>(
         ...client,
         // A member that has just started reads the deleted keys of a folder from its disk.
         page: (range) => client.page({ timeout: Limits.scanMillis, ...range, revision }),
+        stream: (range) => client.stream({ timeout: Limits.scanMillis, ...range, revision }),
         count: (range) => client.count({ ...range, revision }),
         getMany: (keys, options) => client.getMany(keys, { ...options, revision })
       }

@@ -12,6 +12,8 @@ import { folders } from "@dkv/shards/storage/Folders"
 import type { Store } from "@dkv/shards/storage/Store"
 import type { Failure } from "./Application.ts"
 import * as Shards from "./Shards.ts"
+import * as ConsistentReads from "./ConsistentReads.ts"
+import * as RunLists from "./runs/RunLists.ts"
 
 /** The actors that have a state, and the lengths of three lists of messages. */
 export type OfActors = Readonly<Record<"states" | "slow" | "blocked" | "failed", number>>
@@ -36,16 +38,23 @@ export interface ByType {
 
 const together = { concurrency: Limits.batchMax }
 
-/** It takes the same few reads for any application. */
+/** It takes a few reads, and the keys of the shared lists of runs. */
 export const totals = (store: Store): Effect.Effect<Totals, ClientError> => {
   const { client, layout } = store
   const count = (prefix: string) => client.count({ prefix, timeout: Limits.scanMillis })
-  const runs = Rec.fromIterableWith(Format.statuses, (status) => [status, count(`${layout.runs}${status}/`)])
+  const runs = ConsistentReads.read(
+    store,
+    (lists) =>
+      Effect.all(
+        Rec.fromIterableWith(Format.statuses, (status) => [status, RunLists.countAll(lists, status)]),
+        together
+      )
+  )
   return Effect.all({
     runners: count(layout.runners),
     ...Rec.map(rangesOf(store), count),
     failed: count(layout.allFinished("failed")),
-    runs: Effect.all(runs as Record<Format.Status, (typeof runs)[string]>, together),
+    runs: runs as Effect.Effect<Totals["runs"], ClientError>,
     failingRuns: failingRuns(store),
     hasAllRuns: RunIndex.isComplete(store)
   }, together)

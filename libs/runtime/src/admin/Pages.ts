@@ -59,6 +59,13 @@ export const merged = (store: Store, prefixes: ReadonlyArray<string>, reverse = 
     return { rows: first, more: isCut || first.length === limit }
   })
 
+/** Merges sources that go against the order of their positions. */
+export const newestOf = (sources: ReadonlyArray<Source>): Source => (after, limit) =>
+  Effect.map(Effect.forEach(sources, (source) => source(after, limit), { concurrency: Limits.readsMax }), (pages) => {
+    const rows = pages.flatMap(({ rows }) => rows).sort((one, other) => KeyBounds.compare(other.position, one.position))
+    return { rows: rows.slice(0, limit), more: rows.length > limit || pages.some(({ more }) => more) }
+  })
+
 const readRange = Effect.fnUntraced(function*(
   { client }: Store,
   prefix: string,

@@ -54,9 +54,9 @@ export const progress = Effect.fnUntraced(
   ): Effect.fn.Return<Stream.Stream<Progress, Failure>, Failure, Scope.Scope> {
     const { store, store: { layout } } = source
     const { start } = yield* RunQueries.findNext(store, which)
-    const { envelope: { address, requestId }, ownKey: key = which.id } = start
+    const { envelope: { address }, ownKey: key = which.id } = start
     const changed = yield* Effect.forEach(
-      [layout.keyed(address, "head", ""), layout.replies(requestId)],
+      [layout.keyed(address, "head", ""), ...RunRequests.keysOfResult(layout, start)],
       (key) => watch(source, key)
     )
     const next = Effect.andThen(Effect.raceAllFirst(changed), untilAnswered(RunQueries.findAgain(store, which, start)))
@@ -119,10 +119,8 @@ export const stream = Effect.fnUntraced(
     const onIndex = (index: Client.KeyValue | undefined): unknown =>
       run === undefined || index === undefined || reader.knows(index) ? reader.see(index) : mayHaveEnded = true
     if (!isFinal) news.push(Effect.map(yield* watch(source, indexKeyOf(layout, owner)), onIndex))
-    if (!isFinal && run !== undefined) {
-      news.push(
-        Effect.map(yield* watch(source, layout.replies(run.start.envelope.requestId)), () => mayHaveEnded = true)
-      )
+    for (const key of isFinal || run === undefined ? [] : RunRequests.keysOfResult(layout, run.start)) {
+      news.push(Effect.map(yield* watch(source, key), () => mayHaveEnded = true))
     }
     const lookAtRun = Effect.gen(function*() {
       const { requestId } = run!.start.envelope
@@ -139,7 +137,8 @@ export const stream = Effect.fnUntraced(
           `the workflow ${type} "${id}" has finished, and was removed with its streams, or a restore has undone its start`
         )
       }
-      isFinal = Format.resultOf(replies)?._tag === "Complete"
+      const own = replies?.replaced === undefined ? Records.decode<Format.Row>(start!) : undefined
+      isFinal = Format.endOf(own, replies).result?._tag === "Complete"
       mayHaveEnded = false
     })
     const next = Effect.gen(function*() {

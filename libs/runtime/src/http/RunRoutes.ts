@@ -15,6 +15,8 @@ import type { Admit } from "./RequestParsing.ts"
 import * as HttpValues from "./HttpValues.ts"
 import { randomUUID } from "node:crypto"
 import type { RelayedOperation } from "@dkv/shards/delivery/relay/RelayedOperation"
+import * as RunRequests from "@dkv/workflows/journal/RunRequests"
+import type { Client } from "@dkv/client"
 
 export interface Started {
   readonly key: string
@@ -90,9 +92,9 @@ const wait = Effect.fnUntraced(
     if (found?.result?._tag !== "Complete" && millis > 0) {
       const ended = Effect.gen(function*() {
         found ??= yield* Effect.mapError(RunQueries.findNext(store, run), ErrorResponses.ofAdmin)
-        yield* Effect.repeat(yield* follow(store.layout.replies(found.start.envelope.requestId)), {
-          until: (stored) => Format.resultOf(stored && Records.decode<Records.Replies>(stored))?._tag === "Complete"
-        })
+        const { start } = found
+        const changes = yield* Effect.forEach(RunRequests.keysOfResult(store.layout, start), follow)
+        yield* Effect.raceAllFirst(changes.map((next) => Effect.repeat(next, { until: hasResult })))
       })
       yield* Effect.timeoutOption(stopped === undefined ? ended : Effect.raceFirst(ended, stopped), millis)
       found &&= yield* Effect.mapError(RunQueries.findAgain(store, run, found.start), ErrorResponses.ofAdmin)
@@ -120,4 +122,11 @@ const problemOf = (title: string, cause: CauseJson): Problem.Problem => {
   return reason._tag === "Fail"
     ? Problem.failed(title, reason.error)
     : ErrorResponses.ofDefect(title, decodeDefect(reason.defect ?? null))
+}
+
+/** Whether a reply or a start has the result of its run. */
+const hasResult = (stored: Client.KeyValue | undefined): boolean => {
+  const record = stored && Records.decode<Records.Replies | Format.Row>(stored)
+  return record !== undefined &&
+    ("replies" in record ? Format.resultOf(record)?._tag === "Complete" : record.result !== undefined)
 }

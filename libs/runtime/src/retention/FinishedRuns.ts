@@ -20,6 +20,7 @@ import { rangeOf } from "@dkv/shards/streams/Format"
 import * as Labels from "@dkv/workflows/journal/Labels"
 import * as KeptChildren from "@dkv/workflows/journal/KeptChildren"
 import type { Found } from "@dkv/workflows/journal/RunRequests"
+import * as SharedLists from "@dkv/workflows/journal/short/SharedLists"
 
 export interface Round {
   /** No run that is listed now is due before this time. */
@@ -109,11 +110,14 @@ const dueRange = ({ layout }: Store, type: string, endedAt: number): Readonly<Re
   return { from, to: from + Layout.timePart(endedAt + 1) }
 }
 
+const nameOf = (layout: Layout.Layout, key: string, { name }: Pick<Format.Ended, "name">): string =>
+  name ?? Layout.textOf(key.slice(layout.allEnded.length).split("/")[0]!)
+
 const listedOf = ({ layout }: Store, stored: Client.KeyValue): Listed => {
   const key = Client.keyText(stored.key)
   const ended = Records.decode<Format.Ended>(stored)
   const record = { ...ended, revision: ended.revision ?? stored.modRevision }
-  const workflowName = record.name ?? Layout.textOf(key.slice(layout.allEnded.length).split("/")[0]!)
+  const workflowName = nameOf(layout, key, record)
   return { key, entity: Format.entityOf({ workflowName, executionId: record.id }), requestId: Layout.idOf(key), record }
 }
 
@@ -130,7 +134,12 @@ const remove = Effect.fnUntraced(
     relistAt: number | undefined
   ) {
     const { client, layout } = store
-    const all = stored.map((one) => listedOf(store, one))
+        const { alone = [], shared = [] } = Object.groupBy(
+      stored,
+      (one) => "list" in Records.decode<object>(one) ? "shared" : "alone"
+    )
+const together = yield* removeLists(store, shared)
+    const all = alone.map((one) => listedOf(store, one))
     const markMillis = Math.min(ownMillis ?? Infinity, Limits.lateEventMillis)
     const children = all.filter(({ record }) => record.hasParents === true)
     const parents = yield* Effect.forEach(children, (one) => parentOf(store, one), { concurrency: "unbounded" })
@@ -157,34 +166,69 @@ const remove = Effect.fnUntraced(
       Transaction.put(Layout.withTime(key, relistAt + 1), Records.encode(record))
     ])
     const unlisting = others.map(({ key }) => Transaction.remove(key))
-    if (others.length === 0 && relisting.length === 0) return 0
+    if (others.length === 0 && relisting.length === 0) return together
     const { results } = yield* client.transact({ then: stepsOf<object>([...removals, ...unlisting]) })
     if (relisting.length > 0) yield* client.transact({ then: stepsOf<unknown>(relisting) })
-    return Object.values(results).filter((result) => "succeeded" in result && result.succeeded).length
+    return together + countOf(results)
   }
 )
 
+/** Removes the short runs of shared lists. Each list goes in one commit with its runs. */
+const removeLists = Effect.fnUntraced(function*(store: Store, stored: ReadonlyArray<Client.KeyValue>) {
+  const { client, layout } = store
+  const records = stored.map(Records.decode<Format.EndedTogether>)
+  const lists = stored.length === 0 ? [] : yield* SharedLists.ofRecords(store, records)
+  const commits: Array<Array<Transaction.Step<object>>> = []
+  for (const [at, { key }] of stored.entries()) {
+    const { revision = 0, runs = [] } = lists[at] ?? {}
+    const workflowName = nameOf(layout, Client.keyText(key), records[at]!)
+    if ((commits.at(-1)?.length ?? Infinity) > Limits.batchMax) commits.push([])
+    commits.at(-1)!.push(
+      ...runs.map(([executionId]) =>
+        unlessChanged(layout, Format.entityOf({ workflowName, executionId }), undefined, revision, [])
+      ),
+      Transaction.removeRange({ prefix: layout.prefix + records[at]!.list }),
+      Transaction.remove(key)
+    )
+  }
+  const outcomes = yield* Effect.forEach(commits, (steps) => client.transact({ then: stepsOf(steps) }))
+  return Num.sumAll(outcomes.map(({ results }) => countOf(results)))
+})
+
+const countOf = (results: Readonly<Record<string, object>>): number =>
+  Object.values(results).filter((result) => "succeeded" in result && result.succeeded).length
+
 const removalOf = (layout: Layout.Layout, { entity, record, requestId }: Listed): Transaction.Step<object> => {
-  const { hasFailed, labels, output, revision } = record
+  const { hasFailed, isShort, labels, output, revision } = record
   const status = hasFailed === true ? "failed" : "completed"
+  const reply = isShort ? undefined : layout.replies(requestId)
   const keys = [
-    layout.replies(requestId),
+    ...reply === undefined ? [] : [reply],
     layout.run(status, entity, Format.timeOf(requestId)),
     ...Labels.keysOf(layout, entity, requestId, labels && { status, values: labels })
   ]
-  const ranges = [{ prefix: layout.requests(entity) }, ...output === undefined ? [] : [rangeOf(layout, entity, output)]]
-  return Transaction.nested({
+  return unlessChanged(layout, entity, reply, revision, [
+    ...output === undefined ? [] : [Transaction.removeRange(rangeOf(layout, entity, output))],
+    ...keys.map((key) => Transaction.remove(key))
+  ])
+}
+
+/** Deletes the keys of a run, and `others`. Its `reply`, or else its start, must have this revision. */
+const unlessChanged = (
+  layout: Layout.Layout,
+  run: Layout.Entity,
+  reply: string | undefined,
+  revision: number,
+  others: ReadonlyArray<Transaction.Step<object>>
+): Transaction.Step<object> =>
+  Transaction.nested({
     // A start that replaces the run removes it. Until then, an execute must not find the key free.
     if: [
-      Transaction.modRevision(layout.replies(requestId), "=", revision),
-      Transaction.modRevision(layout.replacement(entity), "=", 0)
+      Transaction.modRevision(reply ?? layout.keyed(run, "run", ""), "=", revision),
+      Transaction.modRevision(layout.replacement(run), "=", 0)
     ],
-    then: stepsOf([
-      ...ranges.map((range) => Transaction.removeRange(range)),
-      ...keys.map((key) => Transaction.remove(key))
-    ])
+    then: stepsOf([Transaction.removeRange({ prefix: layout.requests(run) }), ...others])
   })
-}
 
 /** The parent that needs a child. A child that was restarted is listed twice. Only the record of its present result counts. */
 const parentOf = Effect.fnUntraced(

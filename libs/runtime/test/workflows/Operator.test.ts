@@ -1,6 +1,6 @@
 /** A program finds and repairs runs. */
 import { assert, expect, it } from "@effect/vitest"
-import { Clock, Effect, Layer, Metric, Option, Schema } from "effect"
+import { Clock, Effect, Layer, Metric, Option, Schema, Stream } from "effect"
 import { Rpc } from "effect/rpc"
 import { DurableDeferred, Workflow } from "effect/workflow"
 import { RunQueries, type Store } from "../../src/admin.ts"
@@ -174,14 +174,17 @@ test("pages have each run once, and their cost does not grow with the runs", () 
               cost.keys += kvs?.length ?? 1
             }))
       ])
-      yield* use({ ...store, client: Object.fromEntries(counted) })
+            const stream: typeof client.stream = (range) =>
+        Stream.tap(Stream.suspend(() => (cost.reads++, client.stream(range))), () => Effect.sync(() => cost.keys++))
+      yield* use({ ...store, client: { ...Object.fromEntries(counted), stream } })
       return cost
     })
     for (const runs of [10, 60]) {
       yield* Effect.andThen(startMany(runs), settles(`${runs} Order suspended`))
-      expect(yield* costOf((store) => RunQueries.list(store, {}, { limit: 5 }))).toEqual({ reads: 22, keys: 39 })
+      yield* Effect.sleep(3 * Limits.youngMillis)
+      expect(yield* costOf((store) => RunQueries.list(store, {}, { limit: 5 }))).toEqual({ reads: 25, keys: 39 })
       expect(yield* costOf((store) => RunQueries.list(store, { status: "failed" }, {}))).toEqual({ reads: 3, keys: 2 })
-      expect(yield* costOf((store) => RunQueries.count(store, {}))).toEqual({ reads: 11, keys: 5 })
+      expect(yield* costOf((store) => RunQueries.count(store, {}))).toEqual({ reads: 14, keys: 5 })
     }
     const pages = [yield* run(Workflows.list({ limit: 20 }))]
     for (const { next } of pages) {

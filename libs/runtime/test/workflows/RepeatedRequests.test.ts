@@ -3,7 +3,7 @@ import { assert } from "@effect/vitest"
 import { Effect, Fiber, Latch, Schema } from "effect"
 import { Activity, Workflow } from "effect/workflow"
 import * as Limits from "@dkv/shards/base/Limits"
-import { RepeatedRequests } from "@dkv/workflows/RepeatedRequests"
+import { RepeatedRequests } from "@dkv/workflows/starts/RepeatedRequests"
 import * as Runners from "../Runners.ts"
 import { test } from "../Virtual.ts"
 

@@ -138,6 +138,10 @@ export const foldedBytesMax: number = 256 * 1024
 export const youngMillis = 2000
 
 /** They get those earlier if the run has so many entries there, or so many bytes. A run with a larger start has them at once. */
+/** So many short runs of one commit share a list. Fewer get keys of their own, which a member counts faster. */
+export const sharedListRunsMin = 3
+export const sharedListRunsMax = 64
+
 export const youngEntriesMax = 64
 export const youngBytesMax: number = 64 * 1024
 

@@ -17,8 +17,8 @@ export interface Subscription {
   readonly nextOrGap: Effect.Effect<Records.Replies | undefined>
   /** Looks for replies from before the subscription. */
   readonly read: Effect.Effect<void, ClientError>
-  /** Waits until the watch has caught up. Returns whether `nextOrGap` has an answer, even if the reply has been removed. */
-  readonly hasNews: Effect.Effect<boolean, ClientError>
+  /** A recent revision from before the subscription. */
+  readonly revision: number
   /** Shows the owner at this address that the caller of a stream is alive, until it is interrupted. */
   readonly heartbeats: (address: Address) => Effect.Effect<never>
 }
@@ -42,10 +42,6 @@ class Waiter {
     if (stored === undefined) return
     this.replies = Records.decode(stored)
     this.changed.raise()
-  }
-
-  get hasNews(): boolean {
-    return this.replies !== undefined || this.hasGap
   }
 
   onGap(): void {
@@ -77,23 +73,6 @@ class Waiter {
 class Waiters extends Map<string, Set<Waiter>> {
   /** The watch has brought all changes up to here. */
   revision = 0
-  /** Made when a fiber waits for the next change of `revision`. */
-  progressed: Deferred.Deferred<void> | undefined
-
-  advance(revision: number): void {
-    const { progressed } = this
-    this.revision = revision
-    this.progressed = undefined
-    if (progressed !== undefined) Deferred.doneUnsafe(progressed, Effect.void)
-  }
-
-  until(revision: number): Effect.Effect<void> {
-    return Effect.suspend(() =>
-      this.revision >= revision
-        ? Effect.void
-        : Effect.andThen(Deferred.await(this.progressed ??= Deferred.makeUnsafe()), this.until(revision))
-    )
-  }
 }
 
 export const make = Effect.fnUntraced(
@@ -118,7 +97,7 @@ export const make = Effect.fnUntraced(
               const waiting = waiters.get(Client.keyText(change.key)) ?? []
               if (change._tag === "Put") { for (const waiter of [...waiting]) waiter.offer(change, revision) }
             }
-            const advance = Effect.sync(() => waiters.advance(revision))
+            const advance = Effect.sync(() => void (waiters.revision = revision))
             if (!isFirst) return advance
             isFirst = false
             if (waiters.size === 0) return Effect.andThen(advance, Deferred.succeed(begun, undefined))
@@ -136,12 +115,7 @@ export const make = Effect.fnUntraced(
       lookup: Effect.fnUntraced(function*(prefix: string) {
         const waiters = new Waiters()
         const begun = yield* Deferred.make<void, ClientError>()
-        yield* Effect.addFinalizer(() =>
-          Effect.sync(() => {
-            waiters.forEach((all) => all.forEach((one) => one.close()))
-            waiters.advance(Infinity)
-          })
-        )
+        yield* Effect.addFinalizer(() => Effect.sync(() => waiters.forEach((all) => all.forEach((one) => one.close()))))
         yield* watch(prefix, waiters, begun).pipe(
           Effect.tapErrorTag("ClientError", (error) => Deferred.fail(begun, error)),
           persistently("watch replies"),
@@ -162,14 +136,8 @@ export const make = Effect.fnUntraced(
       )
       const heartbeats = (address: Address) =>
         Effect.provideContext(AbandonedStreams.heartbeats(store, { address, requestId }), context)
-      const hasNews = Effect.suspend(() =>
-        Effect.map(
-          Effect.flatMap(client.requestProgress(), (revision) => waiters.until(revision)),
-          () => waiter.hasNews
-        )
-      )
       const readOwn = Effect.suspend(() => read([[key, [waiter]]]))
-      return { next: waiter.next, nextOrGap: waiter.nextOrGap, read: readOwn, hasNews, heartbeats }
+      return { next: waiter.next, nextOrGap: waiter.nextOrGap, read: readOwn, revision: waiters.revision, heartbeats }
     })
   }
 )

@@ -30,6 +30,13 @@ export interface Optional {
   hasSucceeded: boolean
 }
 
+/** An item for keys that the runs of one commit share. `write` gets all items of its group. */
+export interface Shared<Item = never> {
+  readonly group: string
+  readonly item: unknown
+  readonly write: (changes: Changes, items: ReadonlyArray<Item>) => void
+}
+
 /** Work that may run again. Its `id` is the same in all attempts. The other fields keep the results of its calls until it has ended. */
 export interface Source extends Pick<Finished, "step" | "heldBy"> {
   readonly id: string
@@ -98,6 +105,8 @@ export class Changes {
   /** They become writes when the handler has ended. */
   appended: Array<Appended> | undefined
   optional: Array<Optional> | undefined
+  /** They become writes in a group commit. */
+  shared: Array<Shared> | undefined
   isOpen = true
   /** How far the commit may go beyond the limit of a full store. */
   rank: number = ranks.newWork
@@ -116,7 +125,7 @@ export class Changes {
   get isEmpty(): boolean {
     return this.writes.size + this.keyed.size + this.expected.size + this.created.size === 0 &&
       this.removals.length + this.replies.length + this.onCommit.length === 0 &&
-      (this.appended ?? this.ranges ?? this.optional) === undefined
+      (this.appended ?? this.ranges ?? this.optional ?? this.shared) === undefined
   }
 
   /** These changes, and those around them. */
@@ -126,7 +135,7 @@ export class Changes {
 
   get size(): Size {
     if (this.isEmpty) return { parts: 0, bytes: 0 }
-    let [bytes, writes] = [0, this.writes.size + this.removals.length]
+    let [bytes, writes] = [0, this.writes.size + this.removals.length + 2 * (this.shared?.length ?? 0)]
     for (const { keysMax } of this.ranges ?? []) writes += Math.ceil(keysMax / Limits.rangeKeysPerWrite)
     for (const key of this.removals) bytes += key.length
     for (const [key, value] of this.writes) bytes += Buffer.byteLength(key) + (value?.length ?? 0)
@@ -189,6 +198,13 @@ export class Changes {
     ;(this.ranges ??= []).push({ from, to, keysMax })
   }
 
+  /** Turns `shared` into writes. */
+  writeShared(): void {
+    const groups = Map.groupBy(this.shared ?? [], ({ group }) => group)
+    this.shared = undefined
+    for (const all of groups.values()) all[0]!.write(this, all.map(({ item }) => item as never))
+  }
+
   toTransaction(fence: ReadonlyArray<Transaction.Condition>): Transaction.Transaction<Transaction.Steps, {}> {
     this.optional &&= this.optional.filter(({ key }) => !this.writes.has(key) && !this.keyed.has(key))
     const steps: Array<Transaction.Step<unknown>> = this.optional?.map(({ step }) => step) ?? []
@@ -230,6 +246,7 @@ export class Changes {
     if (this.appended !== undefined) parent.appended = [...parent.appended ?? [], ...this.appended]
     if (this.ranges !== undefined) (parent.ranges ??= []).push(...this.ranges)
     if (this.optional !== undefined) (parent.optional ??= []).push(...this.optional)
+    if (this.shared !== undefined) (parent.shared ??= []).push(...this.shared)
     parent.removals.push(...this.removals)
     parent.replies.push(...this.replies)
     parent.onCommit.push(...this.onCommit)

@@ -206,6 +206,7 @@ const combine = (units: ReadonlyArray<Unit>) => {
       else results.set(receipts, [json])
     }
   }
+  changes.writeShared()
   const slots = Array.from(results, ([receipts, all]) => receipts.write(changes, all))
   return { changes, connections: [...results.keys()], free: () => slots.forEach((free) => free()) }
 }

@@ -48,6 +48,7 @@ export class Layout {
   readonly exposed: string
   readonly runs: string
   readonly runsAreListed: string
+  readonly sharedLists: string
   readonly requestsOfWorkflows: string
   readonly allRequests: string
   readonly allResults: string
@@ -74,6 +75,7 @@ export class Layout {
     this.types = `${prefix}type/`
     this.exposed = `${prefix}exposed/`
     this.runs = `${prefix}run/`
+    this.sharedLists = `${prefix}completed/`
     this.runsAreListed = `${prefix}runs-are-listed`
     this.requestsOfWorkflows = `${prefix}request/${part(workflowTypes)}`
     this.allRequests = `${prefix}request/`
@@ -269,9 +271,16 @@ export const withTime = (key: string, millis: number): string =>
 export const timePart = (millis: number): string =>
   String(Math.min(Math.max(Math.ceil(millis), 0), Number.MAX_SAFE_INTEGER)).padStart(width, "0")
 
-const idPart = (id: string): string => BigInt.asUintN(64, BigInt(id)).toString(16).padStart(width, "0")
+export const idPart = (id: string): string => BigInt.asUintN(64, BigInt(id)).toString(16).padStart(width, "0")
 
-const entityPart = ({ entityId, entityType }: Entity): string => `${part(entityType)}/${part(entityId)}/`
+/** A run needs about ten keys, one after the other. */
+let last = { entityType: "", entityId: "", typePart: "", text: "//" }
+
+const entityPart = ({ entityId, entityType }: Entity): string => {
+  if (entityId === last.entityId && entityType === last.entityType) return last.text
+  const typePart = entityType === last.entityType ? last.typePart : part(entityType)
+  return (last = { entityType, entityId, typePart, text: `${typePart}/${part(entityId)}/` }).text
+}
 
 /** Most names and ids need no escape. */
 const plain = /^[\w:.-]*$/

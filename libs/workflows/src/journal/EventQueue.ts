@@ -114,10 +114,11 @@ export const look = Effect.fnUntraced(
     }))
     if (!read.succeeded) return yield* Effect.die("a transaction without conditions has failed")
     const { count, removed, requests, start: stored } = read.results
-    const start = Option.getOrUndefined(Option.map(stored, Records.decode<Format.Row>))?.envelope
+    const row = Option.getOrUndefined(Option.map(stored, Records.decode<Format.Row>))
+    const start = row?.envelope
     const reply = start && Option.getOrUndefined(yield* patient(client.get(layout.replies(start.requestId))))
     const replies = reply && Records.decode<Format.Replaced>(reply)
-    const isOver = start === undefined ? Option.isSome(removed) : Format.resultOf(replies)?._tag === "Complete"
+    const isOver = start === undefined ? Option.isSome(removed) : Format.endOf(row, replies).result?._tag === "Complete"
     const hasNext = requests > 0 || replies?.replaced !== undefined ||
       (yield* startsInCommit(layout, address, start !== undefined))
     const isRunning = start !== undefined && !isOver

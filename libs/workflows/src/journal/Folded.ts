@@ -31,7 +31,7 @@ export const fold = (
   // Only a message in an inbox needs the other fields, such as those of its trace.
   const envelope = { requestId, address, tag, payload } as Format.Row["envelope"]
   const steps = pack(entries.flatMap(finished), Format.timeOf(requestId))
-  return { ...start, envelope, isListed: undefined, steps, generation: head?.generation }
+  return { ...start, envelope, isListed: undefined, isDirect: undefined, steps, generation: head?.generation }
 }
 
 /** What a finished run needs of an entry. The time of a first turn is that of the steps that it has asked for. */
@@ -69,6 +69,7 @@ export const unfold = (start: Format.Row): Format.Row => ({
   ...start,
   envelope: { ...start.envelope, _tag: "Request", headers: {} },
   steps: undefined,
+  result: undefined,
   generation: undefined
 })
 

@@ -231,6 +231,10 @@ export interface Row extends Records.Request {
   readonly lease?: number
   /** In the start: its caller has listed it as running. */
   readonly isListed?: true | undefined
+  /** In a direct start, while only its line shows that it is running. See `short/ShortRuns.ts`. */
+  readonly isDirect?: true | undefined
+  /** In the start of a short run: its result, and the id that a reply would have. */
+  readonly result?: { readonly id: string; readonly exit: Exits.Json } | undefined
   /** In the start of a finished run: its steps, and the generation that they belong to. See `Folded.ts`. */
   readonly steps?: string | ReadonlyArray<unknown> | undefined
   readonly generation?: number | undefined
@@ -267,10 +271,17 @@ export interface Ended {
   readonly labels?: Labels["values"] | undefined
   /** The id of its streams. */
   readonly output?: string | undefined
+  /** Its start has the result. */
+  readonly isShort?: true | undefined
   /** One commit cannot delete all its keys. */
   readonly isLarge?: true | undefined
   /** That of its result, unless this record was written with it. */
   readonly revision?: number | undefined
+}
+
+/** The same for all runs of a shared list. `list` is the beginning of its key, without the prefix of the application. */
+export interface EndedTogether extends Pick<Ended, "name"> {
+  readonly list: string
 }
 
 /** The payload of an event. */
@@ -497,6 +508,15 @@ export const resultOf = (replies: Records.Replies | undefined): Result | undefin
   const exit = replies && Records.exitOf(replies)?.exit
   return exit?._tag === "Failure" ? { _tag: "Complete", exit } : exit?.value as Result | undefined
 }
+
+/** The result of a run with its id, from its reply or from its start. */
+export const endOf = (
+  start: Row | undefined,
+  replies: Records.Replies | undefined
+): { readonly result: Result | undefined; readonly replyId: string | undefined } =>
+  start?.result === undefined
+    ? { result: resultOf(replies), replyId: replies && Records.exitOf(replies)?.id }
+    : { result: { _tag: "Complete", exit: start.result.exit }, replyId: start.result.id }
 
 export const replyTo = (request: Row, id: string, value: unknown): Uint8Array => {
   const name = Records.nameOf(request)

@@ -50,12 +50,11 @@ export const load = Effect.fnUntraced(
     if (journal.start.envelope.requestId !== startId) {
       return yield* load(store, entity, journal.start.envelope.requestId)
     }
-    if (Option.isSome(reply)) {
-      const replies = Records.decode<Records.Replies>(reply.value)
-      journal.result = Format.resultOf(replies)
-      journal.replyId = Records.exitOf(replies)?.id
-      journal.revisions.set(replyKey, reply.value.modRevision)
-    }
+    Object.assign(
+      journal,
+      Format.endOf(journal.start, Option.getOrUndefined(Option.map(reply, Records.decode<Records.Replies>)))
+    )
+    if (Option.isSome(reply)) journal.revisions.set(replyKey, reply.value.modRevision)
     for (const entry of Folded.entriesOf(journal.start, journal.head)) journal.set(entry)
     if (layout1.length > 0) yield* Layout1Activities.addActivities(store, journal, layout1)
     return journal

@@ -89,6 +89,7 @@ export const mayRepeat = Effect.fnUntraced(
 
 /**
  * The start goes last, so a removal that was interrupted is repeated. A run stays if it was restarted meanwhile, or replaced by a new one.
+ * A short run needs `ShortRuns.remove`.
  *
  * @param replied the mod revision of its result
  */

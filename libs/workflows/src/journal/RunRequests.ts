@@ -29,7 +29,7 @@ export interface Found {
   readonly written: number
   readonly result: Format.Result | undefined
   readonly replyId: string | undefined
-  /** The mod revision of the reply, or 0. */
+  /** The mod revision of the reply, or 0. A short run has none. */
   readonly replied: number
   readonly head: Format.Head | undefined
   /** A start waits for its end, to take its place. */
@@ -43,7 +43,7 @@ export const find = Effect.fnUntraced(
     const key = layout.keyed(entity, "run", "")
     const first = Option.getOrUndefined(yield* client.get(key))
     if (first === undefined) return undefined
-    const start = Records.decode<Format.Row>(first)
+    let start = Records.decode<Format.Row>(first)
     const { kvs } = yield* client.getMany([
       key,
       layout.replies(start.envelope.requestId),
@@ -55,13 +55,13 @@ export const find = Effect.fnUntraced(
     if (again?.modRevision !== first.modRevision && idIn(again) !== start.envelope.requestId) {
       return yield* find(store, entity)
     }
+    if (again!.modRevision !== first.modRevision) start = Records.decode(again!)
     const replies = reply && Records.decode<Records.Replies>(reply)
     return {
       start,
       created: first.createRevision,
       written: again!.modRevision,
-      result: Format.resultOf(replies),
-      replyId: replies && Records.exitOf(replies)?.id,
+      ...Format.endOf(start, replies),
       replied: reply?.modRevision ?? 0,
       head: head && Records.decode<Format.Row>(head).head,
       isReplaced: replacement !== undefined
@@ -81,6 +81,12 @@ export const awaitReplacement = (
   const key = layout.keyed(envelope.address, "run", "")
   return Stream.runDrain(Stream.takeWhile(client.follow({ key }), (keys) => idIn(keys.get(key)) === envelope.requestId))
 }
+
+/** The keys of which one will have the result of this run. */
+export const keysOfResult = (layout: Layout, { envelope, isDirect }: Format.Row): Array<string> => [
+  layout.replies(envelope.requestId),
+  ...isDirect ? [layout.keyed(envelope.address, "run", "")] : []
+]
 
 export const listingOf = (
   layout: Layout,

@@ -62,6 +62,48 @@ export const decode = (json: string, revision: number): Committed => ({ stored: 
 export const read = (store: Store, revision?: number): Effect.Effect<Lines, ClientError> =>
   Effect.map(slotsAt(store, revision), (slots) => byRun(store, slots.flatMap(({ lines }) => lines)))
 
+/** The starts of the running runs that only their lines list. */
+export const directRuns = Effect.fnUntraced(
+  function*(store: Store, revision?: number): Effect.fn.Return<Array<Format.Row>, ClientError> {
+    const keys = [...yield* read(store, revision)].flatMap(([key, lines]) => lines.some(isOfStart) ? key : [])
+    const { kvs } = yield* store.client.getMany(keys, { revision })
+    return kvs.flatMap(Option.toArray).map(Records.decode<Format.Row>).filter(({ isDirect }) => isDirect)
+  }
+)
+
+/**
+ * Deletes the slots that have lines of a finished run, and no line that counts. Returns false if others are left. The runner notices
+ * such a delete as a conflict, and takes another slot.
+ */
+export const erase = Effect.fnUntraced(function*(
+  store: Store,
+  run: Entity,
+  { created, written }: Readonly<Record<"created" | "written", number>>
+): Effect.fn.Return<boolean, ClientError> {
+  const { client, layout } = store
+  const key = layout.keyed(run, "run", "")
+  const all = yield* Stream.runCollect(
+    client.stream({ prefix: layout.sharedJournal, minModRevision: created, maxModRevision: written })
+  )
+  let isErased = true
+  for (const { lines, stored } of all.flatMap((stored) => slotOf(stored) ?? [])) {
+    const runs = [...byRun(store, lines)]
+    if (!runs.some(([other]) => other === key)) continue
+    const { kvs } = yield* client.getMany(runs.map(([key]) => key))
+    const isNeeded = kvs.some((found, at) =>
+      Option.exists(found, (start) => counting(runs[at]![1], Records.decode(start), start.modRevision).length > 0)
+    )
+    if (isNeeded) isErased = false
+    else {
+      const unchanged = Transaction.modRevision(stored.key, "=", stored.modRevision)
+      yield* client.transact({ if: [unchanged], then: { remove: Transaction.remove(stored.key) } })
+    }
+  }
+  return isErased
+})
+
+const isOfStart = ({ stored }: Committed): boolean => typeof stored[4] === "string"
+
 /** Whether the steps of a loaded run may be in lines. */
 export const mayHaveLines = ({ entries, result, start }: Journal): boolean =>
   start !== undefined && result === undefined && entries.size === 0
@@ -147,7 +189,8 @@ const recoveryOf = (
     entriesOf(lines),
     (entry) => Chunks.needsRow(entry, "") ? "inRows" : "inChunk"
   )
-  const message: Format.Row = { ...start, isInDoubt: isInDoubt || undefined }
+  const listed: Format.Row = start.isDirect ? { ...start, isDirect: undefined, isListed: true } : start
+  const message: Format.Row = { ...listed, isInDoubt: isInDoubt || undefined }
   return Transaction.nested({
     if: [
       Transaction.modRevision(stored.key, "=", stored.modRevision),
@@ -158,7 +201,8 @@ const recoveryOf = (
       )
     ],
     then: stepsOf<unknown>([
-      Transaction.put(stored.key, stored.value),
+      Transaction.put(stored.key, Records.encode(listed)),
+      ...start.isDirect ? [Transaction.put(layout.run("running", address, Format.timeOf(requestId)), "")] : [],
       Transaction.nested({
         if: [Transaction.isMissing(pending)],
         then: { put: Transaction.put(pending, Records.encode(message)) }

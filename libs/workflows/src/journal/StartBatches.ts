@@ -73,7 +73,7 @@ export const stepOf = (layout: Layout, row: Format.Row, value: Uint8Array, messa
     then: {
       start: Transaction.put(key, value),
       ...message && { message: Transaction.put(layout.pending(row.envelope), message) },
-      listing: Transaction.put(listingOf(layout, row, "running"), "")
+      ...row.isListed && { listing: Transaction.put(listingOf(layout, row, "running"), "") }
     }
   })
 }

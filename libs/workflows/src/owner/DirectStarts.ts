@@ -65,14 +65,16 @@ export const make = (
         young.end()
         return reply("exists")
       }
+      if (offer.message.takesResult !== true) reply("started")
+      else if (young.claim.isReleased) reply("unknown")
+      else young.answer = reply
       if (young.claim.isWithdrawn || !inbox.addStart(lock, start, young.revision, value.length)) {
         youngRuns.abandon(young)
       }
-      reply("started")
       onCapacity()
     }
     const bytes = value.length + line.bytes + 3 * Buffer.byteLength(key)
-    return { bytes, parts: 4, lock, changes, results: [], line, isAlone: false, settle }
+    return { bytes, parts: 3, lock, changes, results: [], line, isAlone: false, settle }
   }
 
   return (offer) => {
@@ -87,7 +89,7 @@ export const make = (
 const startOf = ({ address, message }: Offer): Format.Row => {
   const given = message.input as Format.Row
   if (!/^-?\d+$/.test(given.envelope.requestId)) throw new Error("a start is malformed")
-  return { ...given, envelope: { ...given.envelope, address }, isListed: true }
+  return { ...given, envelope: { ...given.envelope, address }, isDirect: true }
 }
 
-const answer = (offer: Offer, output: Reply): undefined => void offer.answer(`{"output":"${output}"}`)
+const answer = (offer: Offer, output: Reply): undefined => void offer.answer(JSON.stringify({ output }))

@@ -386,7 +386,7 @@ export class OwnedRun {
       if (start.steps !== undefined) yield* Restarts.unfold(writer, rows)
       if (
         result !== undefined || (head === undefined
-          ? start.isListed !== true || events.has(control.restart)
+          ? (start.isListed ?? start.isDirect) !== true || events.has(control.restart)
           : head.status !== "running" && head.status !== "blocked")
       ) {
         yield* this.markRunning(loaded)
@@ -544,9 +544,11 @@ export class OwnedRun {
   /** Runs a stop that takes the start out of the inbox. The watch shows that only later. */
   private leave({ journal, shared }: PassOutcomes.Loaded, stop: Effect.Effect<void>): Effect.Effect<void> {
     return Effect.map(stop, () => {
-      const revision = journal.revisions.get(shared.store.layout.replies(journal.start!.envelope.requestId))!
+      // A short run has no reply, and only its direct start.
+      const revision = (): number =>
+        journal.revisions.get(shared.store.layout.replies(journal.start!.envelope.requestId))!
       for (const message of this.messages) {
-        if (isStart(message) && message.created < revision) shared.mailboxes.finish(message)
+        if (isStart(message) && (message.isDirect || message.created < revision())) shared.mailboxes.finish(message)
       }
       this.isInDoubt = false
     })

@@ -46,6 +46,7 @@ export const finish = Effect.fnUntraced(function*(run: Loaded, schemas: Exits.Sc
     (yield* persistently("read a workflow")(RunRequests.find(store, address)))?.isReplaced === true
   let folded: Array<string> = []
   yield* writer.commit((changes) => {
+    if (rows.finishShort(changes, exit)) return
     rows.setStatus(changes, { status, since, undoing, waits: undefined }, { _tag: "Complete", exit })
     const hasParents = Format.firstParentOf(journal.start!) !== undefined || journal.parents.length > 0
     folded = rows.finish(changes, hasParents, isOfLayout1(run))

@@ -3,7 +3,7 @@ import * as Limits from "@dkv/shards/base/Limits"
 import type { InboxEntry as Message } from "@dkv/shards/delivery/inbox/Mailboxes"
 import type { Sender } from "@dkv/shards/delivery/outbox/Sender"
 import type { Appended, Changes } from "@dkv/shards/storage/Changes"
-import { type Address, isHashed, type Layout } from "@dkv/shards/storage/Layout"
+import { type Address, isHashed, type Layout, keyedAt } from "@dkv/shards/storage/Layout"
 import * as Records from "@dkv/shards/storage/Records"
 import * as EntryRows from "../journal/EntryRows.ts"
 import * as Folded from "../journal/Folded.ts"
@@ -18,6 +18,10 @@ import * as Writing from "@dkv/shards/streams/Writing"
 import * as Labels from "../journal/Labels.ts"
 import type { YoungRun } from "./YoungRun.ts"
 import * as Chunks from "../journal/Chunks.ts"
+import type * as Exits from "../journal/Exits.ts"
+import * as SharedLists from "../journal/short/SharedLists.ts"
+import * as ShortRuns from "../journal/short/ShortRuns.ts"
+import type { Reply } from "../starts/OfferedStart.ts"
 
 interface Waiting {
   readonly wakeAt?: number | undefined
@@ -90,12 +94,14 @@ export class RunWrites {
   spill(changes: Changes): void {
     const { journal, layout, young } = this
     if (young?.hasLines !== true) return young?.close()
+    const isRunning = young.direct !== undefined && journal.result === undefined
+    if (young.direct !== undefined) journal.start = { ...journal.start!, isDirect: undefined, isListed: true }
     const start = Records.encode(journal.start!)
     for (const entry of this.takeLines(changes, young)) this.putStored(changes, entry)
     changes.writes.set(layout.keyed(this.address, "run", ""), start)
-    if (young.direct !== undefined && journal.result === undefined) {
-      changes.writes.set(layout.pending(journal.start!.envelope), start)
-    }
+    if (!isRunning) return
+    changes.writes.set(layout.pending(journal.start!.envelope), start)
+    changes.writes.set(listingOf(layout, journal.start!, journal.head?.status ?? "running"), new Uint8Array())
   }
 
   /** Deletes its row, if it has one. */
@@ -192,7 +198,8 @@ export class RunWrites {
     const [pending, reply] = [layout.pending(start.envelope), layout.replies(start.envelope.requestId)]
     // An operator changes the status without the head. So did layout 1.
     const isKnown = journal.head === undefined
-      ? start.isListed === true && journal.result === undefined && !journal.events.has(Format.control.restart)
+      ? (start.isListed ?? start.isDirect) === true && journal.result === undefined &&
+        !journal.events.has(Format.control.restart)
       : journal.head.status === Format.statusOf(journal.result, journal.head)
     for (const status of isKnown ? [journal.head?.status ?? "running"] : Format.statuses) {
       writes.set(listingOf(layout, start, status), undefined)
@@ -220,7 +227,25 @@ export class RunWrites {
       if (young?.direct === undefined || !young.hasLines) writes.set(pending, undefined)
     } else if (journal.result !== undefined) writes.set(reply, undefined).set(pending, Records.encode(start))
     journal.result = result
-    if (result?._tag === "Suspended") this.spill(changes)
+    if (result?._tag === "Suspended" || head.status === "blocked") this.spill(changes)
+  }
+
+  /** Ends a short run (`journal/short/ShortRuns.ts`). Returns false if this is none. */
+  finishShort(changes: Changes, exit: Exits.Json): boolean {
+    const { journal, journal: { entries, events, head, output, parents, start, unread }, layout, young } = this
+    const isAlone = (head ?? output) === undefined && events.size + unread.size + parents.length === 0
+    if (young?.answer === undefined || !young.hasLines || exit._tag !== "Success" || !isAlone) return false
+    // Retention must mark such a run, so that it refuses late events.
+    if (entries.values().some(({ kind }) => kind === "event")) return false
+    const id = this.sender.nextId()
+    const value = Records.encode({ ...Folded.fold(start!, journal.inOrder, undefined), result: { id, exit } })
+    if (value.length > Limits.youngBytesMax) return false
+    journal.result = { _tag: "Complete", exit }
+    journal.replyId = id
+    changes.writes.set(keyedAt(this.prefix, "run", ""), value)
+    SharedLists.add(layout, changes, ShortRuns.completedOf(start!, id))
+    this.takeLines(changes, young, exit)
+    return true
   }
 
   /** Follows the `setStatus` of a run that has finished. Returns the keys of the steps that have gone into its start. */
@@ -315,8 +340,8 @@ export class RunWrites {
   }
 
   /** The commit must write the start again. */
-  private takeLines({ onCommit }: Changes, young: YoungRun): Iterable<Format.Entry> {
-    onCommit.push(() => young.end())
+  private takeLines({ onCommit }: Changes, young: YoungRun, reply: Reply = "started"): Iterable<Format.Entry> {
+    onCommit.push(() => young.end(reply))
     return young.takeAll()
   }
 

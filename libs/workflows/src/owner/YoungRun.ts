@@ -5,6 +5,7 @@ import { Claim, type Line } from "@dkv/shards/storage/JournalSlots"
 import type { Entity } from "@dkv/shards/storage/Layout"
 import * as Format from "../journal/Format.ts"
 import * as SharedJournal from "../journal/SharedJournal.ts"
+import type { Reply } from "../starts/OfferedStart.ts"
 
 export interface Keeper {
   /** Whether the shared journal takes further lines. */
@@ -22,6 +23,8 @@ export class YoungRun {
   revision: number
   /** The start of a run that has no message in the inbox. */
   direct: Format.Row | undefined
+  /** Answers its caller at the end of its youth, if that takes the result. */
+  answer: ((reply: Reply) => void) | undefined
   /** It was there at the last look for old runs. */
   isOld = false
   private readonly keeper: Keeper
@@ -102,10 +105,13 @@ export class YoungRun {
     return this.entries.values()
   }
 
-  /** None of its lines counts any more. */
-  end(): void {
+  /** None of its lines counts any more. Without a `reply`, only the store shows what has become of the run. */
+  end(reply: Reply = "unknown"): void {
+    const { answer } = this
     this.isClosed = true
+    this.answer = undefined
     this.keeper.onEnd(this)
+    answer?.(reply)
   }
 
   private lineOf(start: number | string, entries: ReadonlyArray<string>): Line {

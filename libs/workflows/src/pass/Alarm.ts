@@ -29,3 +29,63 @@ export class Alarm {
     this.at = Infinity
   }
 }
+
+/**
+ * An alarm that most passes clear long before it rings. So it shares the timer of its `Alarms` at first. When that rings, each alarm
+ * that is still set gets its own.
+ */
+export class LazyAlarm {
+  private readonly all: Alarms
+  private readonly ring: () => void
+  private own: Alarm | undefined
+  private at = Infinity
+
+  constructor(all: Alarms, ring: () => void) {
+    this.all = all
+    this.ring = ring
+  }
+
+  set(at: number): void {
+    if (this.own !== undefined) return this.own.set(at)
+    if (at >= this.at) return
+    this.at = at
+    this.all.add(this, at)
+  }
+
+  clear(): void {
+    this.own?.clear()
+    this.all.delete(this)
+    this.own = undefined
+    this.at = Infinity
+  }
+
+  /** From now on, it has a timer of its own. */
+  leave(): void {
+    this.own = this.all.make(this.ring)
+    this.own.set(this.at)
+  }
+}
+
+/** Mutable. */
+export class Alarms {
+  readonly make: (ring: () => void) => Alarm
+  private readonly waiting = new Set<LazyAlarm>()
+  private readonly shared: Alarm
+
+  constructor(make: Alarms["make"]) {
+    this.make = make
+    this.shared = make(() => {
+      for (const alarm of this.waiting) if (this.waiting.delete(alarm)) alarm.leave()
+    })
+  }
+
+  add(alarm: LazyAlarm, at: number): void {
+    this.waiting.add(alarm)
+    this.shared.set(at)
+  }
+
+  /** A test that skips time must not stop for an alarm that is cleared. */
+  delete(alarm: LazyAlarm): void {
+    if (this.waiting.delete(alarm) && this.waiting.size === 0) this.shared.clear()
+  }
+}

@@ -14,7 +14,7 @@ import type { Outcome } from "../core/Phase.ts"
 import { familyOf, titleOf } from "../core/Step.ts"
 import * as Exits from "../journal/Exits.ts"
 import * as Format from "../journal/Format.ts"
-import { Alarm } from "./Alarm.ts"
+import { Alarm, Alarms, LazyAlarm } from "./Alarm.ts"
 import { type Dependencies as JobsDependencies, AttemptRunner } from "./AttemptRunner.ts"
 import * as Task from "../body/Task.ts"
 import type { Write } from "./Appender.ts"
@@ -55,7 +55,7 @@ export class Pass {
   private readonly clock: Clock.Clock
   private readonly jobs: AttemptRunner
   /** By the date, and by the monotonic clock. */
-  private readonly alarms: Readonly<Record<"due" | "elapsed", Alarm>>
+  private readonly alarms: { readonly due: Alarm; readonly elapsed: LazyAlarm }
   private readonly actions: Array<Action> = []
   private awake: { readonly owner: Owner; readonly end: (end: End) => void } | undefined
   private marking: Fiber.Fiber<unknown> | undefined
@@ -81,7 +81,7 @@ export class Pass {
     const host = { state, input: (input: Input) => this.input(input) }
     this.alarms = {
       due: new Alarm(context, RuntimeClock.sleepUntil, () => this.input({ _tag: "Wake", topics: [] })),
-      elapsed: new Alarm(context, (at) => clock.sleep(Duration.millis(Math.ceil(at - elapsed()))), () => {
+      elapsed: new LazyAlarm(alarmsOf(dependencies.definition), () => {
         this.jobs.check()
         this.planLook()
       })
@@ -271,4 +271,17 @@ export class Pass {
     this.realTimer?.interruptUnsafe()
     this.realTimer = undefined
   }
+}
+
+const sharedAlarms = new WeakMap<Dependencies["definition"], Alarms>()
+
+/** By the monotonic clock. */
+const alarmsOf = (definition: Dependencies["definition"]): Alarms => {
+  if (!sharedAlarms.has(definition)) {
+    const clock = Context.get(definition.context, Clock.Clock)
+    const sleepUntil = (at: number) =>
+      clock.sleep(Duration.millis(Math.max(Math.ceil(at - Monotonic.millis(clock)), 1)))
+    sharedAlarms.set(definition, new Alarms((ring) => new Alarm(definition.context, sleepUntil, ring)))
+  }
+  return sharedAlarms.get(definition)!
 }

@@ -23,6 +23,7 @@ import * as EventQueue from "../journal/EventQueue.ts"
 import * as RunRequests from "../journal/RunRequests.ts"
 import * as PreviousRun from "./PreviousRun.ts"
 import * as StartRequests from "./StartRequests.ts"
+import * as ShortRuns from "../journal/short/ShortRuns.ts"
 
 interface Request extends StartRequests.Stored {
   readonly key: string
@@ -51,6 +52,10 @@ export const advance = Effect.fnUntraced(
       const survey = yield* requeue(access, found, run, isOver ? undefined : startIds, replacement)
       if (survey === undefined) continue
       const next = replacement ?? survey.oldest
+      if (next !== undefined && found?.start.result !== undefined) {
+        yield* ShortRuns.expand(store, commits, found)
+        continue
+      }
       if (isOver && next !== undefined) {
         yield* begin(access, found, next, survey, replacement?.revision ?? 0)
         if (survey.plain.length === Limits.batchMax) startIds = undefined

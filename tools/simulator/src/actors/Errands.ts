@@ -3,7 +3,9 @@
  * journal until they end. Each attempt of a step returns a new number, so a result that is lost shows in the next replay.
  */
 import { Actors, Workflows } from "@dkv/hosting"
-import { Effect, Exit, Layer, Option, Random, Schema } from "effect"
+import { Client } from "@dkv/client"
+import { patiently } from "@dkv/runtime/internal"
+import { Effect, Exit, Layer, Option, Random, Schema, Stream } from "effect"
 import { Entity } from "effect/cluster"
 import { Activity, Workflow } from "effect/workflow"
 import type { Ledger } from "./Ledger.ts"
@@ -12,8 +14,12 @@ import { below, insist } from "./Load.ts"
 /** A flaky step fails once, so it has two entries. A slow one may outlast the youth of its run. */
 const kinds = ["step", "step", "step", "step", "activity", "activity", "activity", "flaky", "slow"] as const
 
+/** The errands that start together. Their steps take no time, so they end in one commit, and share a list. */
+const crowdSize = 6
+
+
 const definition = {
-  payload: { id: Schema.String, steps: Schema.Array(Schema.Literals(kinds)) },
+  payload: { id: Schema.String, steps: Schema.Array(Schema.Literals([...kinds, "instant"])) },
   success: Schema.Array(Schema.Int),
   idempotencyKey: ({ id }: { readonly id: string }) => id
 }
@@ -38,6 +44,7 @@ export class Errands {
   /** One step of a caller. */
   step(id: string): Effect.Effect<void, unknown, Actors.Services> {
     return Effect.gen({ self: this }, function*() {
+            if ((yield* below(4)) === 0) return yield* this.crowd(id)
       const payload = { id, steps: (yield* Random.shuffle(kinds)).slice(0, 2 + (yield* below(4))) }
       this.results.set(id, [])
       if ((yield* below(3)) === 0) {
@@ -50,6 +57,43 @@ export class Errands {
       const second = (yield* below(3)) === 0 ? execute : this.show(id)
       yield* Effect.all([execute, Effect.delay(second, yield* below(500))], { concurrency: 2 })
       if ((yield* below(6)) === 0) yield* execute
+    })
+  }
+
+    private crowd(name: string): Effect.Effect<void, unknown, Actors.Services> {
+    const one = (id: string) => {
+      const payload: Payload = { id, steps: ["instant", "instant"] }
+      this.results.set(id, [])
+      const execute = Effect.map(insist(Errand.execute(payload)), (answer) => this.checkAnswer(payload, answer))
+      return Effect.andThen(Effect.all([execute, this.list(id)], { concurrency: 2 }), this.list(id))
+    }
+    const ids = Array.from({ length: crowdSize }, (_, at) => `${name}.${at}`)
+    return Effect.andThen(Effect.forEach(ids, one, { concurrency: "unbounded" }), this.purge(ids[0]!))
+  }
+
+  /** A run whose step has begun is in the list once, whether it runs or has finished. */
+  private list(id: string): Effect.Effect<void, never, Actors.Services> {
+    return Effect.gen({ self: this }, function*() {
+      yield* Effect.sleep(yield* below(30))
+      const hasBegun = this.results.get(id)!.length > 0
+      const ids = [yield* Errand.executionId({ id, steps: [] })]
+      const page = yield* Effect.option(Workflows.list({ name: Errand._tag, ids, limit: 1000 }))
+      if (Option.isNone(page) || page.value.next !== undefined) return
+      const count = page.value.items.length
+      this.ledger.note("listed", count === 1 || (count === 0 && !hasBegun), () => `${id} is listed ${count} times`)
+    })
+  }
+
+  private purge(id: string): Effect.Effect<void, never, Actors.Services> {
+    return Effect.gen({ self: this }, function*() {
+      if (Exit.isFailure(yield* Effect.exit(Workflows.repair(Errand, id, { action: "purge" })))) return
+      const { client, layout } = (yield* Actors.Actors).store
+      const executionId = yield* Errand.executionId({ id, steps: [] })
+      for (const prefix of [layout.sharedJournal, layout.sharedLists]) {
+        const all = yield* patiently(Stream.runCollect(client.stream({ prefix })))
+        const left = all.find(({ value }) => Client.text(value).includes(executionId))
+        this.ledger.note("purged", left === undefined, () => `${Client.keyText(left!.key)} still has ${id}`)
+      }
     })
   }
 
@@ -84,7 +128,7 @@ const body = (errands: Errands, { id, steps }: Payload) => {
   const got: Array<number> = []
   return Effect.forEach(steps, (kind, at) => {
     const name = `step${at}`
-    const execute = work(errands, id, [...got], kind === "slow" ? 1500 : 200)
+    const execute = work(errands, id, [...got], kind === "slow" ? 1500 : kind === "instant" ? 0 : 200)
     const step = kind === "activity"
       ? Activity.make({ name, success: Schema.Int, execute })
       : Workflows.step(name, ({ attempt }) => kind === "flaky" && attempt === 1 ? Effect.die("it is flaky") : execute, {
@@ -108,7 +152,8 @@ const work = Effect.fnUntraced(function*(errands: Errands, id: string, got: Read
   // A runner that has lost its shard may still begin a step. It cannot commit the result.
   const isRepeated = errands.results.get(id)![at] !== undefined && (yield* isOwner)
   errands.ledger.note("kept", !isRepeated, () => `step${at} of ${id} runs again`)
-  yield* Effect.sleep(yield* below(millisMax))
+    if (millisMax > 0) yield* Effect.sleep(yield* below(millisMax))
+
   return ++errands.attempts
 })
 

@@ -15,15 +15,22 @@ export const areOnlyMarksListed = Effect.fnUntraced(function*(ledger: Ledger) {
   ledger.check("removed", other === undefined, () => Client.keyText(other!.key))
 })
 
-/** Each run has one key in the listing, which shows it as finished. */
+/** Each run has one key in the listing or one place in a shared list, which shows it as finished. */
 export const areListed = Effect.fnUntraced(function*(ledger: Ledger) {
   const statuses = new Map<string, Array<string>>()
   for (const [type, id, tag] of yield* keysBelow("request/Workflow%2F")) {
     if (tag === "run") statuses.set(`Workflow%2F${type}/${id}`, [])
   }
-  for (const [status, type, , id] of yield* keysBelow("run/")) {
-    ledger.check("listed", statuses.has(`${type}/${id}`), () => `${type}/${id} is listed, and does not exist`)
-    statuses.get(`${type}/${id}`)!.push(status!)
+    const list = (run: string, status: string): void => {
+    ledger.check("listed", statuses.has(run), () => `${run} is listed, and does not exist`)
+    statuses.get(run)!.push(status)
+  }
+  for (const [status, type, , id] of yield* keysBelow("run/")) list(`${type}/${id}`, status!)
+for (const { key, value } of yield* Stream.runCollect((yield* Client.Client).stream({ prefix: "actors/completed/" }))) {
+    const [, , type, , , count] = Client.keyText(key).split("/")
+    const { runs }: { readonly runs: ReadonlyArray<readonly [id: string]> } = JSON.parse(Client.text(value))
+    ledger.check("listed", runs.length === Number(count), () => `${Client.keyText(key)} has ${runs.length} runs`)
+    for (const [id] of runs) list(`${type}/${id}`, "completed")
   }
   for (const [run, all] of statuses) {
     ledger.check("listed", ["completed", "failed"].includes(all.join()), () => `${run} is listed as [${all.join()}]`)

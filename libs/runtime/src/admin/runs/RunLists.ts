@@ -9,25 +9,30 @@ import * as Failing from "@dkv/workflows/journal/Failing"
 import { type Status, statuses } from "@dkv/workflows/journal/Format"
 import * as Pages from "../Pages.ts"
 import { type Filter, hasStatus, labelsOf } from "./RunFilters.ts"
+import * as ShortRunLists from "./ShortRunLists.ts"
 
 export interface Group {
   readonly status: Status
   readonly name: string
   /** Without the prefix of its list. */
   readonly folder: string
+  /** Its runs that have no key there. */
+  readonly short?: ShortRunLists.List | undefined
 }
 
 /** The folders that a filter covers. Finding a name takes one read. */
 export const groupsOf = (store: Store, filter: Filter): Effect.Effect<Array<Group>, ClientError> => {
   const [list] = listsOf(store, filter)
   const ofStatus = Effect.fnUntraced(function*(status: Status) {
+    const short = list === store.layout.runs ? yield* ShortRunLists.of(store, status) : undefined
     const types = filter.name === undefined
-      ? yield* folders(store, `${list}${status}/`)
+      ? new Set([...yield* folders(store, `${list}${status}/`), ...short?.types ?? []])
       : [part(workflowTypes + filter.name)]
-    return types.map((type) => ({
+    return Array.from(types, (type) => ({
       status,
       name: textOf(type).slice(workflowTypes.length),
-      folder: `${status}/${type}/`
+      folder: `${status}/${type}/`,
+      short: short?.types.includes(type) === true ? short.listOf(type) : undefined
     }))
   })
   const wanted = (filter.failing === true ? Failing.statuses : statuses).filter((one) => hasStatus(filter, one))
@@ -48,7 +53,11 @@ export const sourceOf = (store: Store, filter: Filter, groups: ReadonlyArray<Gro
   return Effect.fnUntraced(function*(after, limit) {
     for (let position = after ?? until;;) {
       const list = lists[turn++ % lists.length]!
-      const read = Pages.merged(store, groups.map(({ folder }) => list + folder), true, since)
+      const own = Pages.merged(store, groups.map(({ folder }) => list + folder), true, since)
+      const read = Pages.newestOf([
+        own,
+        ...groups.flatMap(({ short }) => short?.sourceOf(filter.sinceMillis ?? 0) ?? [])
+      ])
       const page = yield* read(position, lists.length > 1 ? Limits.pageMax : limit)
       let { rows } = page
       for (const other of lists.filter((other) => other !== list)) {
@@ -72,7 +81,11 @@ export const count = Effect.fnUntraced(
     const [list, ...others] = listsOf(store, filter)
     const [from, to] = boundsOf(filter).map((time) => list + group.folder + time)
     if (from! >= to!) return 0
-    if (others.length === 0) return yield* store.client.count({ from, to, timeout: Limits.scanMillis })
+    if (others.length === 0) {
+      const short = yield* group.short?.count([filter.sinceMillis ?? 0, filter.untilMillis ?? Infinity]) ??
+        Effect.succeed(0)
+      return short + (yield* store.client.count({ from, to, timeout: Limits.scanMillis }))
+    }
     const source = sourceOf(store, filter, [group])
     let page = yield* source(undefined, Limits.pageMax)
     let sum = page.rows.length
@@ -83,6 +96,14 @@ export const count = Effect.fnUntraced(
     return sum
   }
 )
+
+/** The runs of all workflows with this status. */
+export const countAll = (store: Store, status: Status): Effect.Effect<number, ClientError> =>
+  Effect.zipWith(
+    store.client.count({ prefix: `${store.layout.runs}${status}/`, timeout: Limits.scanMillis }),
+    ShortRunLists.countAll(store, status),
+    (own, short) => own + short
+  )
 
 const listsOf = ({ layout }: Store, filter: Filter): Array<string> => {
   const labelled = labelsOf(filter).map(([name, value]) => layout.labelled(name, value))

@@ -1,6 +1,6 @@
 /** What an operator does with a run. Each action is stored, and the owner of the run carries it out. None waits for that. */
 import { Transaction } from "@dkv/client"
-import { Clock, Effect } from "effect"
+import { Clock, Effect, Schedule } from "effect"
 import { Snowflake } from "effect/cluster"
 import * as Limits from "@dkv/shards/base/Limits"
 import * as StoredRequests from "@dkv/shards/storage/StoredRequests"
@@ -25,6 +25,8 @@ import { labelsOf } from "./RunFilters.ts"
 import { withRank } from "@dkv/shards/storage/space/Overdraft"
 import { ranks } from "@dkv/shards/storage/space/Thresholds"
 import * as KeptSteps from "@dkv/workflows/owner/KeptSteps"
+import * as ShortRuns from "@dkv/workflows/journal/short/ShortRuns"
+import * as SharedJournal from "@dkv/workflows/journal/SharedJournal"
 
 export type Action =
   | { readonly action: "resume" | "kill" | "purge" }
@@ -158,7 +160,11 @@ const apply = Effect.fnUntraced(
     action: Action,
     mayRevive: boolean
   ): Effect.fn.Return<void, Failure> {
-    const { head, replyId, result, start: { envelope: { address, requestId }, ownKey } } = yield* find(store, given)
+    let found = yield* find(store, given)
+    for (; action.action === "restart" && found.start.result !== undefined; found = yield* find(store, given)) {
+      yield* change(store, (commits) => ShortRuns.expand(store, commits, found))
+    }
+    const { head, replyId, result, start: { envelope: { address, requestId }, ownKey } } = found
     const which = { ...given, key: ownKey ?? given.id }
     const status = Format.statusOf(result, head)
     const send = (name: string, value?: unknown, idempotencyKey?: string) =>
@@ -315,7 +321,8 @@ const stepOf = ({ inOrder }: Journal, which: Execution, given: string): Effect.E
 
 /** Removes a finished run with its steps. After that, the same payload starts a new one. */
 const purge = Effect.fnUntraced(function*(store: Store, which: Execution): Effect.fn.Return<void, Failure> {
-  const { replied, replyId, result, start } = yield* find(store, which)
+  const found = yield* find(store, which)
+  const { replied, replyId, result, start, start: { envelope: { address, requestId } } } = found
   if (result?._tag !== "Complete") {
     const isStopping = (yield* load(store, which)).isInterrupted
     return yield* refused(
@@ -328,8 +335,26 @@ const purge = Effect.fnUntraced(function*(store: Store, which: Execution): Effec
   if (yield* Removal.hasParentInNeed(store, start)) {
     return yield* refused(which, "has a parent that may still need it: wait until that has finished")
   }
+  const isErased = yield* Effect.repeat(SharedJournal.erase(store, address, found), {
+    until: (isErased) => isErased,
+    schedule: Schedule.spaced(Limits.retryMillis),
+    times: 4 * Limits.youngMillis / Limits.retryMillis
+  })
+  if (!isErased) {
+    return yield* refused(
+      which,
+      "has steps in a key that it shares with running runs: try again when a runner has taken those"
+    )
+  }
+  if (start.result !== undefined) {
+    if (yield* change(store, (commits) => ShortRuns.remove(store, commits, found))) return
+    return yield* Effect.logWarning(
+      `${
+        Format.titleOf(start)
+      } is purged, but lists count it until its retention is over, because the store takes no puts`
+    )
+  }
   yield* change(store, (commits) => Removal.remove(store, commits, start, replied))
-  const { address, requestId } = start.envelope
   yield* store.client.transact({
     then: {
       older: Transaction.remove(AdminKeys.finished(store.layout, "workflows", { id: replyId!, requestId })),

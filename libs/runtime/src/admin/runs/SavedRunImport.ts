@@ -75,7 +75,9 @@ const startAt = (address: Address, start: Format.Row): Format.Row => ({
   ...start,
   envelope: { ...start.envelope, address, payload: Format.payloadOf(start) },
   heldKeys: undefined,
-  isFirstKey: undefined
+  isFirstKey: undefined,
+  isDirect: undefined,
+  result: undefined
 })
 
 const isKept = (entry: Format.Entry): boolean =>

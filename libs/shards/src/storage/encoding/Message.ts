@@ -21,6 +21,8 @@ export interface Message {
   readonly timer?: Timer
   /** It is a timer without a name. */
   readonly isTimer?: true
+  /** Of a direct start, which is never stored: its caller takes the result of the run as the answer. */
+  readonly takesResult?: true
   /** The user for whom it was sent. */
   readonly caller?: string
   /** The step that has sent it with that key. The result is kept for as long as the step may repeat it. */

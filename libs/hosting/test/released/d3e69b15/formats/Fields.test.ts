@@ -49,6 +49,11 @@ const addedLater: ReadonlyArray<string> = [
   "Format.Head.unreached",
   "Format.Row.digest",
   "Format.Row.entries",
+  "Format.Row.isDirect",
+  "Format.Row.result",
+  "Format.Ended.isShort",
+  "Message.Message.takesResult",
+
   "Format.Span.retriedAt",
   "State.Stored.fields",
   "Message.Message.hasFailed",

@@ -1,0 +1,115 @@
+/**
+ * A _short run_ writes one key twice: its start, and then the same key with its steps and its result. It is a direct start that succeeds
+ * while it is young, and has no head, parent, child, event or stream. Its caller gets the result on its connection.
+ *
+ * 1. While it runs, its start has `isDirect`, and it has no key below `run/`. Its line lists it (`SharedJournal.directRuns`).
+ * 2. If it needs more, the commit that ends its youth lists it, and removes `isDirect`. It is then like any other run.
+ * 3. So whoever waits for a run with `isDirect` must watch its start, and not only its reply.
+ * 4. A finished short run is never changed in place. It is removed, or it is first _expanded_ into the keys that other runs have.
+ */
+import type { ClientError, Watch } from "@dkv/client"
+import { Effect, Option, Stream } from "effect"
+import { isFull } from "@dkv/shards/base/Retries"
+import type { Changes } from "@dkv/shards/storage/Changes"
+import { type Commits, orPersistenceError } from "@dkv/shards/storage/Commits"
+import * as Records from "@dkv/shards/storage/Records"
+import type { Store } from "@dkv/shards/storage/Store"
+import * as Format from "../Format.ts"
+import * as RunRequests from "../RunRequests.ts"
+import * as SharedLists from "./SharedLists.ts"
+
+export const completedOf = (
+  { envelope: { address, requestId } }: Format.Row,
+  replyId: string
+): SharedLists.Completed => ({
+  run: address,
+  requestId,
+  replyId,
+  startedAt: Format.timeOf(requestId)
+})
+
+/** It does nothing if the run or its list has changed meanwhile. */
+export const expand = Effect.fnUntraced(
+  function*(store: Store, commits: Commits, { start, written }: RunRequests.Found) {
+    const { layout } = store
+    const { exit, id } = start.result!
+    const completed = completedOf(start, id)
+    const unlist = yield* SharedLists.unlist(store, completed, written)
+    const key = layout.keyed(completed.run, "run", "")
+    yield* commits.attempt((changes) => {
+      changes.expected.set(key, written)
+      changes.writes.set(key, Records.encode({ ...start, result: undefined }))
+      changes.writes.set(layout.replies(completed.requestId), Format.replyTo(start, id, { _tag: "Complete", exit }))
+      unlist(changes)
+      SharedLists.putAlone(layout, changes, completed)
+    })
+  },
+  orPersistenceError
+)
+
+/** Returns false if the store takes no puts, so that its id stays in a shared list until the retention of that. */
+export const remove = Effect.fnUntraced(
+  function*(store: Store, commits: Commits, { start, written }: RunRequests.Found) {
+    const { layout } = store
+    const completed = completedOf(start, start.result!.id)
+    const prefix = layout.requests(completed.run)
+    for (let mayPut = true;;) {
+      const unlist = yield* SharedLists.unlist(store, completed, written)
+      const fill = (changes: Changes): void => {
+        changes.expected.set(layout.keyed(completed.run, "run", ""), written).set(layout.replacement(completed.run), 0)
+        changes.removeRange({ from: prefix, to: `${prefix.slice(0, -1)}0` }, 1)
+        changes.removals.push(...SharedLists.keysOf(layout, completed))
+        unlist(changes, mayPut)
+      }
+      const outcome = yield* Effect.result(commits.attempt(fill))
+      if (outcome._tag === "Failure" && !(mayPut && isFull(outcome.failure.cause))) return yield* outcome.failure
+      if (outcome._tag === "Failure") mayPut = false
+      else if (outcome.success) return mayPut
+      const found = yield* RunRequests.find(store, completed.run)
+      if (found?.written !== written || found.isReplaced) return true
+    }
+  },
+  orPersistenceError
+)
+
+/** Waits until the start of this run no longer has `isDirect`, and returns it. Undefined if it is gone, or if that change is compacted. */
+export const awaitChange = (
+  { client, layout }: Store,
+  { start, written }: RunRequests.Found
+): Effect.Effect<Format.Row | undefined, ClientError> =>
+  client.watch({ key: layout.keyed(start.envelope.address, "run", ""), afterRevision: written }).pipe(
+    Stream.flatMap(({ changes }) => Stream.fromArray(changes)),
+    Stream.map((change) => change._tag === "Put" ? ownOf(start, change) : undefined),
+    Stream.filter((row) => row?.isDirect !== true),
+    Stream.runHead,
+    Effect.map(Option.getOrUndefined),
+    Effect.catchTag("Compacted", () => Effect.undefined)
+  )
+
+/**
+ * The last form that this start has had since a revision. Undefined if it was never stored. With a short retention, only the history
+ * shows that:
+ *
+ *     The connection to the owner ends. Before the caller looks, its run has finished and is removed. It must not start again.
+ */
+export const lookBack = Effect.fnUntraced(function*(
+  { client, layout }: Store,
+  start: Format.Row,
+  afterRevision: number
+): Effect.fn.Return<Format.Row | undefined, ClientError | Watch.Compacted> {
+  const key = layout.keyed(start.envelope.address, "run", "")
+  const { revision: until } = yield* client.getMany([key])
+  if (until <= afterRevision) return undefined
+  const history = yield* client.watch({ key, afterRevision, withProgress: true }).pipe(
+    Stream.takeUntil(({ revision }) => revision >= until),
+    Stream.runCollect
+  )
+  return history.flatMap(({ changes }) => changes).flatMap((one) => one._tag === "Put" && ownOf(start, one) || []).at(
+    -1
+  )
+})
+
+const ownOf = ({ envelope }: Format.Row, stored: { readonly value: Uint8Array }): Format.Row | undefined => {
+  const row = Records.decode<Format.Row>(stored)
+  return row.envelope.requestId === envelope.requestId ? row : undefined
+}
