@@ -2,6 +2,7 @@
 // @effect-diagnostics asyncFunction:off
 import { DateTime, type Duration, Effect, Layer, Predicate, Schema, Exit } from "effect"
 import { Workflow } from "effect/workflow"
+import * as Getters from "@dkv/shards/base/Getters"
 import * as Limits from "@dkv/shards/base/Limits"
 import * as Workflows from "../Workflows.ts"
 import { type Body, unfitPayload } from "@dkv/workflows/body/Body"
@@ -122,6 +123,8 @@ export const workflow = <Payload extends object, Result, Input = Payload>(
   return { effect: effect as never, layer: Layer.provide(layer, Layer.succeed(Spans.IsAsync, true)), events, streams }
 }
 
+const withKey = Getters.named("key")
+
 const drive = (
   body: Body,
   type: Parameters<typeof Workflows.continueWith>[0],
@@ -148,17 +151,16 @@ const drive = (
     if (caller() === first) first.awaits.onBegin(title, begun, promise as OperationPromise<A>)
     return promise
   }
-  const run: WorkflowRun<unknown> = {
-    ...Caller.make(performAnywhere),
-    get key() {
-      const { ownKey } = body.state.journal.start!
-      if (ownKey !== undefined && ownKey !== key.slice(0, Limits.namePartLengthMax)) {
-        if (!body.surroundings.isOpen) throw new Mistake(`a step ${otherKey(ownKey)}`)
-        body.pauseAtDoubt(otherKey(ownKey))
-      }
-      return key
-    },
-    caller: body.state.journal.start!.caller,
+    const readKey = (): string => {
+    const { ownKey } = body.state.journal.start!
+    if (ownKey !== undefined && ownKey !== key.slice(0, Limits.namePartLengthMax)) {
+      if (!body.surroundings.isOpen) throw new Mistake(`a step ${otherKey(ownKey)}`)
+      body.pauseAtDoubt(otherKey(ownKey))
+    }
+    return key
+  }
+  const own: Omit<WorkflowRun<unknown>, "key" | keyof Caller.Caller> = {
+caller: body.state.journal.start!.caller,
     step: (name: string, work: Parameters<typeof Step.ask>[3], options: Step.StepOptions<never> & Step.Until = {}) => {
       if (typeof work !== "function") {
         throw new Error(`a step needs a name and a function: write step("name", () => work())`)
@@ -216,6 +218,7 @@ const drive = (
       )
     }
   }
+    const run = withKey(Object.assign(own, Caller.make(performAnywhere)), readKey)
   return runInBody(owner, async (bridge) => {
     first = bridge
     bridge.onInterrupt = onInterrupt

@@ -24,6 +24,7 @@ import * as Slices from "../turns/Slices.ts"
 import { Surroundings, textOf } from "../turns/Surroundings.ts"
 import * as KeptFrames from "./KeptFrames.ts"
 import * as TurnServices from "./TurnServices.ts"
+import * as Getters from "@dkv/shards/base/Getters"
 import * as Names from "@dkv/shards/base/Names"
 import { Errors } from "./Errors.ts"
 import * as CallSites from "@dkv/shards/base/CallSites"
@@ -67,6 +68,8 @@ export const Current: Context.Reference<Body | undefined> = Context.Reference<Bo
 
 /** Of a fiber that has got a late result of an older layout. */
 const HasNoFinalizers = Context.Reference<boolean>("@dkv/actors/HasNoFinalizers", { defaultValue: () => false })
+
+const withScope = Getters.named("scope")
 
 /** A replay plans so many slices ahead. */
 const slicesAhead = 32
@@ -120,19 +123,16 @@ export class Body {
   constructor(dependencies: Dependencies, host: Host) {
     const { context, definition } = this.dependencies = dependencies
     const { journal } = this.state = host.state
-    const nextScope = (): Scope.Closeable => this.finalizers.scope(this.origin)
+    
     const random = Context.get(context, Random.Random)
     this.host = host
     this.style = Context.get(context, Spans.IsAsync) ? "async" : "plain"
     this.root = AsyncContexts.rootOf(context)
     this.seed = journal.entries.get(Format.keyOf(Format.seedStep))?.seed
-    this.instance = {
-      ...WorkflowEngine.WorkflowInstance.initial(definition.workflow, journal.start!.envelope.address.entityId),
-      get scope() {
-        return nextScope()
-      }
-    }
-    const surroundings = this.surroundings = new Surroundings(this, () => this.seed ??= TurnServices.newSeed(random))
+        const { entityId } = journal.start!.envelope.address
+    const { scope: _, ...instance } = WorkflowEngine.WorkflowInstance.initial(definition.workflow, entityId)
+    this.instance = withScope(instance, () => this.finalizers.scope(this.origin))
+const surroundings = this.surroundings = new Surroundings(this, () => this.seed ??= TurnServices.newSeed(random))
     this.slice = {
       answers: surroundings,
       open: () => this.open(),

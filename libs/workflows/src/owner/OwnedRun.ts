@@ -153,6 +153,14 @@ export class OwnedRun {
     }
   }
 
+  /**
+   * It has left the memory. V8 keeps the old tables of a `Map` until a full collection, with the values that they had. So the maps of a
+   * runner would keep the journal and the body of each run for seconds, and each scavenge would have to copy them.
+   */
+  release(): void {
+    this.loaded = this.unread = undefined
+  }
+
   /** The code of its type has come or gone. */
   onDeploy(): void {
     this.forgetPasses()

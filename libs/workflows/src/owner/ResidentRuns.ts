@@ -161,6 +161,7 @@ export class ResidentRuns {
       this.size--
       if (this.busy.get(mailbox.prefix) === run) this.busy.delete(mailbox.prefix)
       if (shard.runs.delete(run) && !shard.isOpen) shard.isInDoubt ||= isInDoubt(shard, run)
+      run.release()
       mailboxes.detach(mailbox)
       setPlace(false)
       onCapacity()

@@ -111,6 +111,9 @@ export class YoungRun {
     this.isClosed = true
     this.answer = undefined
     this.keeper.onEnd(this)
+    // See `OwnedRun.release`.
+    this.onExpiry &&= ignore
+    this.entries.clear()
     answer?.(reply)
   }
 
@@ -119,3 +122,5 @@ export class YoungRun {
     return { json, bytes: Buffer.byteLength(json), claim: this.claim }
   }
 }
+
+const ignore = (): void => {}

@@ -38,6 +38,7 @@ export class LazyAlarm {
   private readonly all: Alarms
   private readonly ring: () => void
   private own: Alarm | undefined
+  private waiting: Waiting | undefined
   private at = Infinity
 
   constructor(all: Alarms, ring: () => void) {
@@ -49,13 +50,13 @@ export class LazyAlarm {
     if (this.own !== undefined) return this.own.set(at)
     if (at >= this.at) return
     this.at = at
-    this.all.add(this, at)
+    this.all.add(this.waiting ??= { alarm: this }, at)
   }
 
   clear(): void {
     this.own?.clear()
-    this.all.delete(this)
-    this.own = undefined
+    if (this.waiting !== undefined) this.all.delete(this.waiting)
+    this.own = this.waiting = undefined
     this.at = Infinity
   }
 
@@ -66,26 +67,32 @@ export class LazyAlarm {
   }
 }
 
+/** It lets its pass go when it is deleted. See `OwnedRun.release`. */
+interface Waiting {
+  alarm: LazyAlarm | undefined
+}
+
 /** Mutable. */
 export class Alarms {
   readonly make: (ring: () => void) => Alarm
-  private readonly waiting = new Set<LazyAlarm>()
+  private readonly waiting = new Set<Waiting>()
   private readonly shared: Alarm
 
   constructor(make: Alarms["make"]) {
     this.make = make
     this.shared = make(() => {
-      for (const alarm of this.waiting) if (this.waiting.delete(alarm)) alarm.leave()
+      for (const one of this.waiting) if (this.waiting.delete(one)) one.alarm!.leave()
     })
   }
 
-  add(alarm: LazyAlarm, at: number): void {
-    this.waiting.add(alarm)
+  add(one: Waiting, at: number): void {
+    this.waiting.add(one)
     this.shared.set(at)
   }
 
   /** A test that skips time must not stop for an alarm that is cleared. */
-  delete(alarm: LazyAlarm): void {
-    if (this.waiting.delete(alarm) && this.waiting.size === 0) this.shared.clear()
+  delete(one: Waiting): void {
+    one.alarm = undefined
+    if (this.waiting.delete(one) && this.waiting.size === 0) this.shared.clear()
   }
 }

@@ -53,13 +53,17 @@ const argumentsOfDate = (given: Array<unknown>, callee: Function): Array<unknown
   return time === undefined ? given : [time]
 }
 
+let last: Readonly<Record<"original" | "replaced", DateConstructor>> | undefined
+
 /** Libraries compare classes, as in `type === Date`. So the global is another one only until `restoreDate`. */
 export const replaceDate = (): void => {
   shared.dateUsers++
   if (shared.dates.has(Date)) return
-  const replaced = new Proxy(Date, standIn)
-  shared.dates.set(replaced, Date)
-  globalThis.Date = replaced
+  if (last?.original !== Date) {
+    last = { original: Date, replaced: new Proxy(Date, standIn) }
+    shared.dates.set(last.replaced, Date)
+  }
+  globalThis.Date = last.replaced
 }
 
 export const restoreDate = (): void => {

@@ -56,11 +56,11 @@ const open = (own: number): void => {
   if (own === batch) {
     batch++
     batchEnd = elapsed() + Limits.sliceMillis
+    Globals.patch()
   } else if (elapsed() > batchEnd) return
   if (head === waiting.length) return
   running = waiting[head++]!
   if (2 * head >= waiting.length) [waiting, head] = [waiting.slice(head), 0]
-  Globals.patch()
   Globals.replaceDate()
   hook.enable()
   Globals.shared.turn = running.answers
