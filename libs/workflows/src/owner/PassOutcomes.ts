@@ -176,14 +176,15 @@ const notify = (start: Format.Row, text: string): Effect.Effect<void> =>
   })
 
 /** Gives up what a run has outside its journal: the places of its steps, and its sleeps of layout 1. */
-export const release = Effect.fnUntraced(function*(run: Loaded) {
-  const { journal: { entries, head, start }, shared: { commits, store } } = run
-  yield* releaseTickets(run)
-  if (head === undefined && !(isOfLayout1(run) && [...entries.values()].some(({ kind }) => kind === "sleep"))) return
-  yield* persistently("remove the timers of a workflow")(
-    StoredRequests.clear(store, commits, Layout1Sleeps.entityOf(start!.envelope.address))
+export const release = (run: Loaded): Effect.Effect<void> => {
+  const { journal: { start }, shared: { commits, store } } = run
+  return !isOfLayout1(run) ? releaseTickets(run) : Effect.andThen(
+    releaseTickets(run),
+    persistently("remove the timers of a workflow")(
+      StoredRequests.clear(store, commits, Layout1Sleeps.entityOf(start!.envelope.address))
+    )
   )
-})
+}
 
 /** Whether it may have records of layout 1. Later releases have written these too, for a time after their upgrade. */
 const isOfLayout1 = ({ journal: { hasLayout1Steps, start }, shared }: Loaded): boolean =>
