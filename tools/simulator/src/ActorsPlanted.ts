@@ -296,7 +296,7 @@ export const planted: ReadonlyArray<Planted> = [
     find: "SharedJournal.mayHaveLines(journal)",
     replace: "false"
   },
-    {
+  {
     name: "recover a direct start without listing it",
     breaks: [rules.listed],
     file: sharedJournal,

@@ -151,7 +151,7 @@ const drive = (
     if (caller() === first) first.awaits.onBegin(title, begun, promise as OperationPromise<A>)
     return promise
   }
-    const readKey = (): string => {
+  const readKey = (): string => {
     const { ownKey } = body.state.journal.start!
     if (ownKey !== undefined && ownKey !== key.slice(0, Limits.namePartLengthMax)) {
       if (!body.surroundings.isOpen) throw new Mistake(`a step ${otherKey(ownKey)}`)
@@ -160,7 +160,7 @@ const drive = (
     return key
   }
   const own: Omit<WorkflowRun<unknown>, "key" | keyof Caller.Caller> = {
-caller: body.state.journal.start!.caller,
+    caller: body.state.journal.start!.caller,
     step: (name: string, work: Parameters<typeof Step.ask>[3], options: Step.StepOptions<never> & Step.Until = {}) => {
       if (typeof work !== "function") {
         throw new Error(`a step needs a name and a function: write step("name", () => work())`)
@@ -218,7 +218,7 @@ caller: body.state.journal.start!.caller,
       )
     }
   }
-    const run = withKey(Object.assign(own, Caller.make(performAnywhere)), readKey)
+  const run = withKey(Object.assign(own, Caller.make(performAnywhere)), readKey)
   return runInBody(owner, async (bridge) => {
     first = bridge
     bridge.onInterrupt = onInterrupt

@@ -134,11 +134,11 @@ const remove = Effect.fnUntraced(
     relistAt: number | undefined
   ) {
     const { client, layout } = store
-        const { alone = [], shared = [] } = Object.groupBy(
+    const { alone = [], shared = [] } = Object.groupBy(
       stored,
       (one) => "list" in Records.decode<object>(one) ? "shared" : "alone"
     )
-const together = yield* removeLists(store, shared)
+    const together = yield* removeLists(store, shared)
     const all = alone.map((one) => listedOf(store, one))
     const markMillis = Math.min(ownMillis ?? Infinity, Limits.lateEventMillis)
     const children = all.filter(({ record }) => record.hasParents === true)

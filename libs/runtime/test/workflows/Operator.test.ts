@@ -174,7 +174,7 @@ test("pages have each run once, and their cost does not grow with the runs", () 
               cost.keys += kvs?.length ?? 1
             }))
       ])
-            const stream: typeof client.stream = (range) =>
+      const stream: typeof client.stream = (range) =>
         Stream.tap(Stream.suspend(() => (cost.reads++, client.stream(range))), () => Effect.sync(() => cost.keys++))
       yield* use({ ...store, client: { ...Object.fromEntries(counted), stream } })
       return cost

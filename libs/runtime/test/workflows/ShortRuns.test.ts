@@ -19,10 +19,10 @@ const deploy = Effect.fnUntraced(function*(flows: Flows, options: Partial<Actors
     if (id.startsWith("held")) yield* Workflows.step("hold", latch.await)
     return result
   })
-    yield* flows.deploy(program(body), options)
+  yield* flows.deploy(program(body), options)
   // The first execute of a caller opens its connection.
   yield* Effect.all([Effect.sleep(1000), flows.outcome("first"), flows.repair({ action: "purge" }, "first")])
-    yield* Effect.sleep(3 * Limits.youngMillis)
+  yield* Effect.sleep(3 * Limits.youngMillis)
   flows.seen.length = 0
   return { latch }
 })
@@ -78,17 +78,19 @@ test("lists and counts have each run once, the newest first", function*(flows) {
   }
   const held = yield* Effect.forkChild(executeAll(flows, ["held-1", "held-2"]))
   yield* Effect.sleep(100)
-  const starts = (yield* listed(flows)).map(({ startedAt }) => Date.parse(startedAt))
+  const starts = (yield* listed(flows)).map(({ startedMillis }) => startedMillis)
   assert.deepStrictEqual(starts, starts.toSorted((one, other) => other - one))
-  for (const [filter, expected] of [
-    [{}, [...ids(1, 50), "held-1", "held-2"]],
-    [{ status: "running" }, ["held-1", "held-2"]],
-    [{ name: "Flow", status: "completed" }, ids(1, 50)],
-    [{ name: "Child" }, []],
-    [{ sinceMillis: times[1], untilMillis: times[4] }, ids(11, 40)],
-    [{ sinceMillis: times[2], untilMillis: times[3] }, ids(21, 30)],
-    [{ untilMillis: times[1] }, ids(1, 10)]
-  ] as const) {
+  for (
+    const [filter, expected] of [
+      [{}, [...ids(1, 50), "held-1", "held-2"]],
+      [{ status: "running" }, ["held-1", "held-2"]],
+      [{ name: "Flow", status: "completed" }, ids(1, 50)],
+      [{ name: "Child" }, []],
+      [{ sinceMillis: times[1], untilMillis: times[4] }, ids(11, 40)],
+      [{ sinceMillis: times[2], untilMillis: times[3] }, ids(21, 30)],
+      [{ untilMillis: times[1] }, ids(1, 10)]
+    ] as const
+  ) {
     assert.sameMembers(yield* keysListed(flows, filter), [...expected])
     assert.strictEqual(yield* countOf(flows, filter), expected.length)
   }
@@ -162,7 +164,7 @@ test("retention removes short runs with their lists, also after a purge has chan
   yield* executeAll(flows, ids(1, 3 * Limits.sharedListRunsMax))
   yield* Effect.all([flows.outcome("alone"), flows.repair({ action: "purge" }, "run-7"), Effect.sleep(45_000)])
   assert.strictEqual(yield* countOf(flows), 3 * Limits.sharedListRunsMax)
-    yield* Runners.until(ofRuns(flows), Arr.isArrayEmpty)
+  yield* Runners.until(ofRuns(flows), Arr.isArrayEmpty)
 }, 200_000)
 
 test("a run that outlasts its youth gives its callers the result, and is listed once", function*(flows) {
@@ -179,7 +181,9 @@ test("a run that outlasts its youth gives its callers the result, and is listed 
 
 test("an event for a short run that has finished is refused", function*(flows) {
   yield* Effect.andThen(deploy(flows), flows.outcome())
-  const sent = yield* Effect.exit(flows.run(Workflows.emit(Flow, "one", Workflows.event("Late", { success: Schema.Int }), 1)))
+  const sent = yield* Effect.exit(
+    flows.run(Workflows.emit(Flow, "one", Workflows.event("Late", { success: Schema.Int }), 1))
+  )
   assert.match(String(sent), /has finished/)
 })
 

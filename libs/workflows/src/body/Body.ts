@@ -123,16 +123,16 @@ export class Body {
   constructor(dependencies: Dependencies, host: Host) {
     const { context, definition } = this.dependencies = dependencies
     const { journal } = this.state = host.state
-    
+
     const random = Context.get(context, Random.Random)
     this.host = host
     this.style = Context.get(context, Spans.IsAsync) ? "async" : "plain"
     this.root = AsyncContexts.rootOf(context)
     this.seed = journal.entries.get(Format.keyOf(Format.seedStep))?.seed
-        const { entityId } = journal.start!.envelope.address
+    const { entityId } = journal.start!.envelope.address
     const { scope: _, ...instance } = WorkflowEngine.WorkflowInstance.initial(definition.workflow, entityId)
     this.instance = withScope(instance, () => this.finalizers.scope(this.origin))
-const surroundings = this.surroundings = new Surroundings(this, () => this.seed ??= TurnServices.newSeed(random))
+    const surroundings = this.surroundings = new Surroundings(this, () => this.seed ??= TurnServices.newSeed(random))
     this.slice = {
       answers: surroundings,
       open: () => this.open(),

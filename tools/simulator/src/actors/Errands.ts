@@ -17,7 +17,6 @@ const kinds = ["step", "step", "step", "step", "activity", "activity", "activity
 /** The errands that start together. Their steps take no time, so they end in one commit, and share a list. */
 const crowdSize = 6
 
-
 const definition = {
   payload: { id: Schema.String, steps: Schema.Array(Schema.Literals([...kinds, "instant"])) },
   success: Schema.Array(Schema.Int),
@@ -44,7 +43,7 @@ export class Errands {
   /** One step of a caller. */
   step(id: string): Effect.Effect<void, unknown, Actors.Services> {
     return Effect.gen({ self: this }, function*() {
-            if ((yield* below(4)) === 0) return yield* this.crowd(id)
+      if ((yield* below(4)) === 0) return yield* this.crowd(id)
       const payload = { id, steps: (yield* Random.shuffle(kinds)).slice(0, 2 + (yield* below(4))) }
       this.results.set(id, [])
       if ((yield* below(3)) === 0) {
@@ -60,7 +59,7 @@ export class Errands {
     })
   }
 
-    private crowd(name: string): Effect.Effect<void, unknown, Actors.Services> {
+  private crowd(name: string): Effect.Effect<void, unknown, Actors.Services> {
     const one = (id: string) => {
       const payload: Payload = { id, steps: ["instant", "instant"] }
       this.results.set(id, [])
@@ -152,7 +151,7 @@ const work = Effect.fnUntraced(function*(errands: Errands, id: string, got: Read
   // A runner that has lost its shard may still begin a step. It cannot commit the result.
   const isRepeated = errands.results.get(id)![at] !== undefined && (yield* isOwner)
   errands.ledger.note("kept", !isRepeated, () => `step${at} of ${id} runs again`)
-    if (millisMax > 0) yield* Effect.sleep(yield* below(millisMax))
+  if (millisMax > 0) yield* Effect.sleep(yield* below(millisMax))
 
   return ++errands.attempts
 })

@@ -25,7 +25,7 @@ export const rules = {
   handover: "no line counts after an orderly handover",
   older: "runners of two layouts never own shards at the same time",
   slots: "no key stays in the shared journal",
-    listed: "a workflow is listed once",
+  listed: "a workflow is listed once",
   purged: "a purge leaves nothing in a shared key",
 
   tickets: "a finished workflow has no place in a limit",

@@ -21,12 +21,14 @@ export const areListed = Effect.fnUntraced(function*(ledger: Ledger) {
   for (const [type, id, tag] of yield* keysBelow("request/Workflow%2F")) {
     if (tag === "run") statuses.set(`Workflow%2F${type}/${id}`, [])
   }
-    const list = (run: string, status: string): void => {
+  const list = (run: string, status: string): void => {
     ledger.check("listed", statuses.has(run), () => `${run} is listed, and does not exist`)
     statuses.get(run)!.push(status)
   }
   for (const [status, type, , id] of yield* keysBelow("run/")) list(`${type}/${id}`, status!)
-for (const { key, value } of yield* Stream.runCollect((yield* Client.Client).stream({ prefix: "actors/completed/" }))) {
+  for (
+    const { key, value } of yield* Stream.runCollect((yield* Client.Client).stream({ prefix: "actors/completed/" }))
+  ) {
     const [, , type, , , count] = Client.keyText(key).split("/")
     const { runs }: { readonly runs: ReadonlyArray<readonly [id: string]> } = JSON.parse(Client.text(value))
     ledger.check("listed", runs.length === Number(count), () => `${Client.keyText(key)} has ${runs.length} runs`)

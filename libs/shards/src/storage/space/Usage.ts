@@ -90,7 +90,9 @@ const bytesOf = (kvs: ReadonlyArray<Client.KeyValue>): number =>
 
 /** The results of runs, and their keys in the lists. */
 const besideRuns = Effect.fnUntraced(function*({ client, layout }: Store, { kvs, scale }: Sample) {
-    const starts = kvs.flatMap((stored) => Records.decodePending(stored) ?? []).filter((row) => row.envelope.tag === "run")
+  const starts = kvs.flatMap((stored) => Records.decodePending(stored) ?? []).filter((row) =>
+    row.envelope.tag === "run"
+  )
   // A short run has its result in its start, and mostly shares its keys in the lists.
   const others = starts.filter((row) => !("result" in row))
   const replies = yield* Effect.forEach(others, (row) => client.get(layout.replies(row.envelope.requestId)), together)

@@ -44,6 +44,8 @@ const keys: {
   disks: ["disks"],
   retentions: ["retention/"],
   sharedJournal: ["journal/"],
+  sharedLists: ["completed/"],
+
   shard: ["shard/default:7/", "default:7"],
   inbox: ["shard/default:7/inbox/", "default:7"],
   mailbox: [`shard/default:7/inbox/${both}/`, address],
