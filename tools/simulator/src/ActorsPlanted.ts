@@ -296,6 +296,13 @@ export const planted: ReadonlyArray<Planted> = [
     find: "SharedJournal.mayHaveLines(journal)",
     replace: "false"
   },
+    {
+    name: "begin a step before its turn has committed",
+    breaks: [rules.kept, rules.shown],
+    file: "libs/workflows/src/pass/Pass.ts",
+    find: "this.afterNote === undefined ? next()",
+    replace: "this.afterNote === undefined || this.isActing ? next()"
+  },
   {
     name: "recover a direct start without listing it",
     breaks: [rules.listed],
