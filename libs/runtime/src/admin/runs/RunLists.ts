@@ -82,9 +82,10 @@ export const count = Effect.fnUntraced(
     const [from, to] = boundsOf(filter).map((time) => list + group.folder + time)
     if (from! >= to!) return 0
     if (others.length === 0) {
-      const short = yield* group.short?.count([filter.sinceMillis ?? 0, filter.untilMillis ?? Infinity]) ??
-        Effect.succeed(0)
-      return short + (yield* store.client.count({ from, to, timeout: Limits.scanMillis }))
+      const own = yield* store.client.count({ from, to, timeout: Limits.scanMillis })
+      // A run with a label has a key in the list of that label. The group may be that of a wider filter.
+      if (group.short === undefined || list !== store.layout.runs) return own
+      return own + (yield* group.short.count([filter.sinceMillis ?? 0, filter.untilMillis ?? Infinity]))
     }
     const source = sourceOf(store, filter, [group])
     let page = yield* source(undefined, Limits.pageMax)
