@@ -45,7 +45,8 @@ const list = Effect.fnUntraced(function*(store: Store, commits: Commits.Commits,
   const head = layout.keyed(entity, "head", "")
   const headRevision = Option.getOrUndefined(yield* store.client.get(head))?.modRevision ?? 0
   const found = yield* RunRequests.find(store, entity)
-  if (found === undefined) return
+  // Another runner may have finished the takeover, and begun short runs. Those have other lists.
+  if (found === undefined || (found.start.isDirect ?? found.start.result) !== undefined) return
   yield* commits.attempt(({ created, expected, writes }) => {
     created.set(layout.keyed(entity, "run", ""), found.created)
     expected.set(head, headRevision).set(layout.replies(found.start.envelope.requestId), found.replied)
