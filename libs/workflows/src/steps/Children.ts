@@ -278,7 +278,7 @@ const removeIfDue = Effect.fnUntraced(function*({ commits, keptMillisOf, store }
   const endedAt = Format.timeOf(found.replyId!)
   const dueAt = endedAt + (yield* keptMillisOf(Format.nameOf(child)))
   if (!(yield* (yield* clockOf(store)).hasPassed(dueAt))) return
-  if (found.start.result !== undefined) return void (yield* ShortRuns.remove(store, commits, found))
+  if (found.start.result !== undefined) return void (yield* ShortRuns.remove(store, commits, [found]))
   if (yield* Removal.hasParentInNeed(store, found.start, endedAt)) return
   yield* Removal.remove(store, commits, found.start, found.replied)
 })

@@ -94,7 +94,7 @@ export const many = (
     )
   }
   // A purge needs no ids, so it also works while an alarm stops all puts.
-  if (action.action === "purge") return all((runs) => each(runs, (which) => purge(operator, which)))
+  if (action.action === "purge") return all((runs) => purgeAll(operator, runs))
   return withIds(operator, (nextId) => {
     const singly = (runs: ReadonlyArray<Workflow>) =>
       each(runs, (which) => apply(operator, nextId, which, action, filter.status === "failed"))
@@ -320,40 +320,65 @@ const stepOf = ({ inOrder }: Journal, which: Execution, given: string): Effect.E
 }
 
 /** Removes a finished run with its steps. After that, the same payload starts a new one. */
-const purge = Effect.fnUntraced(function*(store: Store, which: Execution): Effect.fn.Return<void, Failure> {
-  const found = yield* find(store, which)
-  const { replied, replyId, result, start, start: { envelope: { address, requestId } } } = found
-  if (result?._tag !== "Complete") {
-    const isStopping = (yield* load(store, which)).isInterrupted
-    return yield* refused(
-      which,
-      isStopping
-        ? `is still stopping: wait for its end, or start it with { ifExists: "replace" }`
-        : "has not finished: interrupt it first"
+const purge = (store: Store, which: Execution): Effect.Effect<void, Failure> =>
+  Effect.flatMap(
+    preparePurge(store, which),
+    (found) => found.start.result === undefined ? removeRun(store, found) : removeShortRuns(store, [found])
+  )
+
+const purgeAll = Effect.fnUntraced(function*(store: Store, runs: ReadonlyArray<Execution>) {
+  const short: Array<RunRequests.Found> = []
+  const repaired = yield* each(runs, (which) =>
+    Effect.flatMap(
+      preparePurge(store, which),
+      (found) => found.start.result === undefined ? removeRun(store, found) : Effect.sync(() => void short.push(found))
+    ))
+  return yield* Effect.as(removeShortRuns(store, short), repaired)
+})
+
+/** Refuses a run that is still needed. Else it erases its lines, and returns it. */
+const preparePurge = Effect.fnUntraced(
+  function*(store: Store, which: Execution): Effect.fn.Return<RunRequests.Found, Failure> {
+    const found = yield* find(store, which)
+    const { result, start, start: { envelope: { address } } } = found
+    if (result?._tag !== "Complete") {
+      const isStopping = (yield* load(store, which)).isInterrupted
+      return yield* refused(
+        which,
+        isStopping
+          ? `is still stopping: wait for its end, or start it with { ifExists: "replace" }`
+          : "has not finished: interrupt it first"
+      )
+    }
+    if (yield* Removal.hasParentInNeed(store, start)) {
+      return yield* refused(which, "has a parent that may still need it: wait until that has finished")
+    }
+    const isErased = yield* Effect.repeat(SharedJournal.erase(store, address, found), {
+      until: (isErased) => isErased,
+      schedule: Schedule.spaced(Limits.retryMillis),
+      times: 4 * Limits.youngMillis / Limits.retryMillis
+    })
+    if (!isErased) {
+      return yield* refused(
+        which,
+        "has steps in a key that it shares with running runs: try again when a runner has taken those"
+      )
+    }
+    return found
+  }
+)
+
+const removeShortRuns = Effect.fnUntraced(function*(store: Store, all: ReadonlyArray<RunRequests.Found>) {
+  for (const { start } of yield* change(store, (commits) => ShortRuns.remove(store, commits, all))) {
+    const title = Format.titleOf(start)
+    yield* Effect.logWarning(
+      `${title} is purged, but lists count it until its retention is over, because the store takes no puts`
     )
   }
-  if (yield* Removal.hasParentInNeed(store, start)) {
-    return yield* refused(which, "has a parent that may still need it: wait until that has finished")
-  }
-  const isErased = yield* Effect.repeat(SharedJournal.erase(store, address, found), {
-    until: (isErased) => isErased,
-    schedule: Schedule.spaced(Limits.retryMillis),
-    times: 4 * Limits.youngMillis / Limits.retryMillis
-  })
-  if (!isErased) {
-    return yield* refused(
-      which,
-      "has steps in a key that it shares with running runs: try again when a runner has taken those"
-    )
-  }
-  if (start.result !== undefined) {
-    if (yield* change(store, (commits) => ShortRuns.remove(store, commits, found))) return
-    return yield* Effect.logWarning(
-      `${
-        Format.titleOf(start)
-      } is purged, but lists count it until its retention is over, because the store takes no puts`
-    )
-  }
+})
+
+const removeRun = Effect.fnUntraced(function*(store: Store, { replied, replyId, start }: RunRequests.Found) {
+  const { address, requestId } = start.envelope
   yield* change(store, (commits) => Removal.remove(store, commits, start, replied))
   yield* store.client.transact({
     then: {

@@ -35,9 +35,12 @@ export interface List {
 /** The times of starts from one up to another, which is not included. */
 export type Times = readonly [since: number, until: number]
 
+/** The runs of one commit share a list if this is the same. */
+export const groupOf = ({ run, startedAt }: Completed): string => `${secondOf(startedAt)}/${run.entityType}`
+
 export const add = (layout: Layout, changes: Changes, completed: Completed): void =>
   void (changes.shared ??= []).push({
-    group: `${secondOf(completed.startedAt)}/${completed.run.entityType}`,
+    group: groupOf(completed),
     item: completed,
     write: (changes, all: ReadonlyArray<Completed>) => {
       if (all.length < Limits.sharedListRunsMin) { for (const one of all) putAlone(layout, changes, one, true) }
@@ -76,16 +79,18 @@ const putTogether = (layout: Layout, { writes }: Changes, all: Arr.NonEmptyReado
 }
 
 /**
- * Returns what takes a run off its shared list, if it has one. `revision` is that of its result. Unless that commit `mayPut`, it can
- * only delete a list that has no other run.
+ * Returns what takes runs of one group off their shared lists, if they have any. `revision` is that of their results. Unless that
+ * commit `mayPut`, it can only delete a list that has no other run.
  */
 export const unlist = Effect.fnUntraced(
-  function*({ client, layout }: Store, { run, startedAt }: Completed, revision: number) {
+  function*({ client, layout }: Store, all: Arr.NonEmptyReadonlyArray<Completed>, revision: number) {
+    const { run, startedAt } = all[0]
+    const ids = new Set(all.map((one) => one.run.entityId))
     const lists = yield* Stream.runCollect(client.stream({ prefix: `${secondAt(layout, run.entityType, startedAt)}/` }))
     return ({ expected, writes }: Changes, mayPut = true): void => {
       for (const stored of lists) {
         const list = { revision: stored.modRevision, ...Records.decode<List>(stored) }
-        const runs = list.runs.filter(([id]) => id !== run.entityId)
+        const runs = list.runs.filter(([id]) => !ids.has(id))
         if (list.revision !== revision || runs.length === list.runs.length || (runs.length > 0 && !mayPut)) continue
         const key = Client.keyText(stored.key)
         expected.set(key, stored.modRevision)

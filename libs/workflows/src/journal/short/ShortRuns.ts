@@ -8,7 +8,8 @@
  * 4. A finished short run is never changed in place. It is removed, or it is first _expanded_ into the keys that other runs have.
  */
 import type { ClientError, Watch } from "@dkv/client"
-import { Effect, Option, Stream } from "effect"
+import { Array as Arr, Effect, Option, Stream } from "effect"
+import * as Limits from "@dkv/shards/base/Limits"
 import { isFull } from "@dkv/shards/base/Retries"
 import type { Changes } from "@dkv/shards/storage/Changes"
 import { type Commits, orPersistenceError } from "@dkv/shards/storage/Commits"
@@ -34,7 +35,7 @@ export const expand = Effect.fnUntraced(
     const { layout } = store
     const { exit, id } = start.result!
     const completed = completedOf(start, id)
-    const unlist = yield* SharedLists.unlist(store, completed, written)
+    const unlist = yield* SharedLists.unlist(store, [completed], written)
     const key = layout.keyed(completed.run, "run", "")
     yield* commits.attempt((changes) => {
       changes.expected.set(key, written)
@@ -47,30 +48,50 @@ export const expand = Effect.fnUntraced(
   orPersistenceError
 )
 
-/** Returns false if the store takes no puts, so that its id stays in a shared list until the retention of that. */
-export const remove = Effect.fnUntraced(
-  function*(store: Store, commits: Commits, { start, written }: RunRequests.Found) {
+/**
+ * Returns those whose ids may stay in a shared list until the retention of that, because the store takes no puts. The runs of one list
+ * go in one commit. Else each commit would make those of all others fail.
+ */
+export const remove = (store: Store, commits: Commits, all: ReadonlyArray<RunRequests.Found>) => {
+  const groups = Arr.groupBy(all, (found) => `${found.written}/${SharedLists.groupOf(finishedOf(found))}`)
+  const removeGroup = (group: Arr.NonEmptyReadonlyArray<RunRequests.Found>) =>
+    Effect.forEach(Arr.chunksOf(group, Limits.sharedListRunsMax), (some) => removeTogether(store, commits, some))
+  return Effect.forEach(Object.values(groups), removeGroup, { concurrency: Limits.batchMax }).pipe(
+    Effect.map((listed) => listed.flat(2)),
+    orPersistenceError
+  )
+}
+
+const removeTogether = Effect.fnUntraced(
+  function*(store: Store, commits: Commits, all: Arr.NonEmptyReadonlyArray<RunRequests.Found>) {
     const { layout } = store
-    const completed = completedOf(start, start.result!.id)
-    const prefix = layout.requests(completed.run)
-    for (let mayPut = true;;) {
-      const unlist = yield* SharedLists.unlist(store, completed, written)
+    const { written } = all[0]
+    const isUnchanged = ({ start }: RunRequests.Found) =>
+      Effect.map(RunRequests.find(store, start.envelope.address), (now) => now?.written === written && !now.isReplaced)
+    let rest: ReadonlyArray<RunRequests.Found> = all
+    for (let mayPut = true; Arr.isReadonlyArrayNonEmpty(rest);) {
+      const runs = Arr.map(rest, finishedOf)
+      const unlist = yield* SharedLists.unlist(store, runs, written)
       const fill = (changes: Changes): void => {
-        changes.expected.set(layout.keyed(completed.run, "run", ""), written).set(layout.replacement(completed.run), 0)
-        changes.removeRange({ from: prefix, to: `${prefix.slice(0, -1)}0` }, 1)
-        changes.removals.push(...SharedLists.keysOf(layout, completed))
+        for (const one of runs) {
+          const prefix = layout.requests(one.run)
+          changes.expected.set(layout.keyed(one.run, "run", ""), written).set(layout.replacement(one.run), 0)
+          changes.removeRange({ from: prefix, to: `${prefix.slice(0, -1)}0` }, 1)
+          changes.removals.push(...SharedLists.keysOf(layout, one))
+        }
         unlist(changes, mayPut)
       }
       const outcome = yield* Effect.result(commits.attempt(fill))
       if (outcome._tag === "Failure" && !(mayPut && isFull(outcome.failure.cause))) return yield* outcome.failure
       if (outcome._tag === "Failure") mayPut = false
-      else if (outcome.success) return mayPut
-      const found = yield* RunRequests.find(store, completed.run)
-      if (found?.written !== written || found.isReplaced) return true
+      else if (outcome.success) return mayPut ? [] : rest
+      rest = yield* Effect.filter(rest, isUnchanged, { concurrency: Limits.readsMax })
     }
-  },
-  orPersistenceError
+    return []
+  }
 )
+
+const finishedOf = ({ start }: RunRequests.Found): SharedLists.Completed => completedOf(start, start.result!.id)
 
 /** Waits until the start of this run no longer has `isDirect`, and returns it. Undefined if it is gone, or if that change is compacted. */
 export const awaitChange = (
