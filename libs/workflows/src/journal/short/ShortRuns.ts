@@ -121,9 +121,14 @@ export const lookBack = Effect.fnUntraced(function*(
   const key = layout.keyed(start.envelope.address, "run", "")
   const { revision: until } = yield* client.getMany([key])
   if (until <= afterRevision) return undefined
+  // A member sends progress only once a second, and a crash leaves hundreds of callers here.
+  const askForProgress = Effect.forever(
+    Effect.andThen(Effect.ignore(client.requestProgress()), Effect.sleep(Limits.repeatMillis))
+  )
   const history = yield* client.watch({ key, afterRevision, withProgress: true }).pipe(
     Stream.takeUntil(({ revision }) => revision >= until),
-    Stream.runCollect
+    Stream.runCollect,
+    Effect.raceFirst(askForProgress)
   )
   return history.flatMap(({ changes }) => changes).flatMap((one) => one._tag === "Put" && ownOf(start, one) || []).at(
     -1
