@@ -296,12 +296,26 @@ export const planted: ReadonlyArray<Planted> = [
     find: "SharedJournal.mayHaveLines(journal)",
     replace: "false"
   },
-    {
+  {
     name: "begin a step before its turn has committed",
     breaks: [rules.kept, rules.shown],
     file: "libs/workflows/src/pass/Pass.ts",
     find: "this.afterNote === undefined ? next()",
     replace: "this.afterNote === undefined || this.isActing ? next()"
+  },
+  {
+    name: "count the lines of an older start",
+    breaks: [rules.kept, rules.shown, rules.listed, rules.drained, rules.slots, hangs],
+    file: sharedJournal,
+    find: "start === written || (start === envelope.requestId && revision === written)",
+    replace: "start === written || start === envelope.requestId || revision < written"
+  },
+  {
+    name: "load a run while its last round still writes",
+    breaks: [rules.kept, rules.answer, rules.listed, hangs],
+    file: "libs/workflows/src/owner/Youth.ts",
+    find: "return Effect.flatMap(youngRuns.expire(run), read)",
+    replace: "return read()"
   },
   {
     name: "recover a direct start without listing it",

@@ -54,7 +54,9 @@ export class Errands {
       }
       const execute = Effect.map(insist(Errand.execute(payload)), (answer) => this.checkAnswer(payload, answer))
       const second = (yield* below(3)) === 0 ? execute : this.show(id)
-      yield* Effect.all([execute, Effect.delay(second, yield* below(500))], { concurrency: 2 })
+      const watched = Effect.raceFirst(execute, Effect.forever(Effect.delay(this.listRunning(id), 1000)))
+      yield* Effect.all([watched, Effect.delay(second, yield* below(500))], { concurrency: 2 })
+
       if ((yield* below(6)) === 0) yield* execute
     })
   }
@@ -80,6 +82,20 @@ export class Errands {
       if (Option.isNone(page) || page.value.next !== undefined) return
       const count = page.value.items.length
       this.ledger.note("listed", count === 1 || (count === 0 && !hasBegun), () => `${id} is listed ${count} times`)
+    })
+  }
+
+  /** That also holds after a crash has ended its youth. */
+  private listRunning(id: string): Effect.Effect<void, never, Actors.Services> {
+    return Effect.gen({ self: this }, function*() {
+      if (this.results.get(id)!.length === 0) return
+      const seen = yield* Effect.option(
+        Effect.all([Workflows.list({ name: Errand._tag, status: "running", limit: 1000 }), Workflows.show(Errand, id)])
+      )
+      if (Option.isNone(seen)) return
+      const [{ items }, { status }] = seen.value
+      const isListed = status !== "running" || items.some(({ key }) => key === id)
+      this.ledger.note("listed", isListed, () => `${id} is running, and is not listed`)
     })
   }
 
@@ -113,7 +129,10 @@ export class Errands {
 
   private checkAnswer({ id, steps }: Payload, answer: ReadonlyArray<number>): void {
     const results = this.results.get(id)!
-    const isOwn = answer.length === steps.length && answer.slice(0, -1).join() === results.join()
+    // No later step has followed the last one. But once a caller has its result, it must not run again.
+    results[steps.length - 1] ??= answer.at(-1)!
+    const isOwn = answer.join() === results.join()
+
     this.ledger.note("answer", isOwn, () => `${id} has got ${results}, and its caller ${answer}`)
   }
 }
