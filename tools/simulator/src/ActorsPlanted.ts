@@ -311,13 +311,6 @@ export const planted: ReadonlyArray<Planted> = [
     replace: "start === written || start === envelope.requestId || revision < written"
   },
   {
-    name: "load a run while its last round still writes",
-    breaks: [rules.kept, rules.answer, rules.listed, hangs],
-    file: "libs/workflows/src/owner/Youth.ts",
-    find: "return Effect.flatMap(youngRuns.expire(run), read)",
-    replace: "return read()"
-  },
-  {
     name: "recover a direct start without listing it",
     breaks: [rules.listed],
     file: sharedJournal,
@@ -330,13 +323,6 @@ export const planted: ReadonlyArray<Planted> = [
     file: "libs/workflows/src/journal/short/SharedLists.ts",
     find: "putTogether(layout, changes, some)",
     replace: "putTogether(layout, changes, [some[0]])"
-  },
-  {
-    name: "answer before the end of a short run has committed",
-    breaks: [rules.answer, rules.kept, rules.listed],
-    file: "libs/workflows/src/owner/RunWrites.ts",
-    find: "    this.takeLines(changes, young, exit)\n",
-    replace: "    young.answer(exit)\n    this.takeLines(changes, young, exit)\n"
   },
   {
     name: "purge a short run, and leave it in its list",

@@ -12,20 +12,22 @@ type Flows = Effect.Success<typeof open>
 const ids = (from: number, to: number): Array<string> => Arr.range(from, to).map((id) => `run-${id}`)
 
 /** Each run notes its id, and returns it. One that is `held` waits in a second step until the latch opens. */
-const deploy = Effect.fnUntraced(function*(flows: Flows, options: Partial<Actors.Options> = {}) {
-  const latch = Latch.makeUnsafe()
-  const body = Effect.fnUntraced(function*({ id }: { readonly id: string }) {
-    const result = yield* Workflows.step("work", Effect.as(note(id), `result of ${id}`), { success: Schema.String })
-    if (id.startsWith("held")) yield* Workflows.step("hold", latch.await)
-    return result
-  })
-  yield* flows.deploy(program(body), options)
-  // The first execute of a caller opens its connection.
-  yield* Effect.all([Effect.sleep(1000), flows.outcome("first"), flows.repair({ action: "purge" }, "first")])
-  yield* Effect.sleep(3 * Limits.youngMillis)
-  flows.seen.length = 0
-  return { latch }
-})
+const deploy = Effect.fnUntraced(
+  function*(flows: Flows, options: Partial<Actors.Options> = {}, faulty?: Runners.Faulty) {
+    const latch = Latch.makeUnsafe()
+    const body = Effect.fnUntraced(function*({ id }: { readonly id: string }) {
+      const result = yield* Workflows.step("work", Effect.as(note(id), `result of ${id}`), { success: Schema.String })
+      if (id.startsWith("held")) yield* Workflows.step("hold", latch.await)
+      return result
+    })
+    yield* flows.deploy(program(body), options, faulty)
+    // The first execute of a caller opens its connection.
+    yield* Effect.all([Effect.sleep(1000), flows.outcome("first"), flows.repair({ action: "purge" }, "first")])
+    yield* Effect.sleep(3 * Limits.youngMillis)
+    flows.seen.length = 0
+    return { latch }
+  }
+)
 
 const executeAll = ({ outcome }: Flows, all: ReadonlyArray<string>) =>
   Effect.forEach(all, (id) => outcome(id), { concurrency: "unbounded" })
@@ -65,6 +67,16 @@ test("short runs of one commit share their keys in the lists, and have no reply"
   assert.lengthOf(yield* flows.keys("request/"), 40)
   assert.isEmpty(yield* flows.keys("reply/"))
   assert.isBelow((yield* ofRuns(flows)).length, 40 + 10)
+})
+
+test("a caller gets the result of a short run only after its commit", function*(flows) {
+  const commits = Latch.makeUnsafe(true)
+  const { latch } = yield* deploy(flows, {}, { around: (commit) => commits.whenOpen(commit) })
+  const held = yield* Effect.forkChild(flows.outcome("held"))
+  yield* Effect.all([Effect.sleep(100), commits.close, latch.open, Effect.sleep(500)])
+  assert.isUndefined(held.pollUnsafe())
+  yield* commits.open
+  assert.deepStrictEqual([yield* Fiber.join(held), yield* flows.keys("reply/")], ["result of held", []])
 })
 
 test("lists and counts have each run once, the newest first", function*(flows) {
@@ -185,6 +197,16 @@ test("an event for a short run that has finished is refused", function*(flows) {
     flows.run(Workflows.emit(Flow, "one", Workflows.event("Late", { success: Schema.Int }), 1))
   )
   assert.match(String(sent), /has finished/)
+})
+
+test("a message that comes during the last commit of a short run does not run it again", function*(flows) {
+  const commits = Latch.makeUnsafe(true)
+  const { latch } = yield* deploy(flows, {}, { around: (commit) => commits.whenOpen(commit) })
+  const held = yield* Effect.forkChild(flows.outcome("held"))
+  yield* Effect.all([Effect.sleep(100), commits.close, latch.open, Effect.sleep(100)])
+  yield* Effect.all([flows.signal("go", "held"), Effect.sleep(300), commits.open, Fiber.join(held), Effect.sleep(1000)])
+  assert.deepStrictEqual([yield* flows.outcome("held"), flows.seen], ["result of held", ["held"]])
+  assert.isEmpty(yield* flows.keys("shard/"))
 })
 
 test("an interrupt that meets the end of a short run leaves its result and no message", function*(flows) {
