@@ -51,6 +51,8 @@ const addedLater: ReadonlyArray<string> = [
   "Format.Row.entries",
   "Format.Row.isDirect",
   "Format.Row.result",
+  "Format.Row.result.exit",
+  "Format.Row.result.id",
   "Format.Ended.isShort",
   "Message.Message.takesResult",
 
