@@ -1,4 +1,5 @@
 /** A run that wakes gets its messages at once, and is a suspect after a crash like any other. */
+import { ClientError } from "@dkv/client"
 import { assert } from "@effect/vitest"
 import { Effect } from "effect"
 import { DurableDeferred } from "effect/workflow"
@@ -34,4 +35,17 @@ test("an event reaches a run beside its first step after a wait", function*({ de
   yield* deploy(program(inOrder(go, atOnce(step("long", 5000), second))))
   yield* Effect.all([suspend(), signal(), Effect.sleep(500), signal("second"), Effect.sleep(500)])
   assert.deepStrictEqual(seen, ["next"])
+})
+
+test("a run does not load its journal without a pause once its client has closed", function*(flows) {
+  const closed = Effect.fail(new ClientError({ reason: "Unavailable", detail: "Closed", message: "it is closed" }))
+  let reads = -Infinity
+  const around: Runners.Faulty["around"] = (commit) =>
+    Effect.suspend(() => ++reads > 0 && reads < 1000 ? closed : commit)
+  yield* Effect.all([flows.deploy(program(go), { workflowCacheBytes: 0 }, { around }), flows.suspend()])
+  reads = 0
+  yield* Effect.andThen(flows.signal(), Effect.sleep(1000))
+  assert.isAbove(reads, 0)
+  assert.isBelow(reads, 20)
+  reads = -Infinity
 })

@@ -91,6 +91,9 @@ export class OwnedRun {
   /** One fiber at a time acts on the requests for a start. */
   private starting: Semaphore.Semaphore | undefined
   private isClosing = false
+  /** The writer has interrupted the round, because its journal is out of date. A closed client interrupts each round at once. */
+  private isStale = false
+
   private guards = new Guards.Search()
   /** The rounds in a row that have ended blocked. */
   private blocks = 0
@@ -123,14 +126,15 @@ export class OwnedRun {
           yield* Effect.forEach(this.messages, (message) => Layout1Sleeps.end(this.shared, message))
           continue
         }
-        // The writer interrupts a round whose journal is out of date.
+        this.isStale = false
+
         const exit = yield* Fiber.await(yield* Effect.forkChild(this.round(), { startImmediately: true }))
         if (Exit.isFailure(exit) && Exit.hasDies(exit)) {
           yield* Effect.logError(
             `the keys of ${this.address.entityType} ${this.address.entityId} cannot be read`,
             exit.cause
           )
-        } else if (Exit.isFailure(exit) || exit.value !== "blocked") {
+        } else if (Exit.isFailure(exit) ? this.isStale : exit.value !== "blocked") {
           if (Exit.isFailure(exit) || exit.value !== "undecided") this.blocks = 0
           continue
         }
@@ -285,7 +289,10 @@ export class OwnedRun {
         rankMax,
         hasNewQuota: shared.reserveLock.released,
         explain: shared.sender.reserve.explain,
-        onStale: () => fiber.interruptUnsafe()
+        onStale: () => {
+          this.isStale = true
+          fiber.interruptUnsafe()
+        }
       })
       const rows: RunWrites = new RunWrites(shared.sender, address, journal, young)
       youth.attach(writer, rows)
