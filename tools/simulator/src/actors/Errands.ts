@@ -85,12 +85,15 @@ export class Errands {
     })
   }
 
-  /** That also holds after a crash has ended its youth. */
+  /** That also holds after a crash has ended its youth. A run may be suspended in a backoff, and wake between the two reads. */
   private listRunning(id: string): Effect.Effect<void, never, Actors.Services> {
     return Effect.gen({ self: this }, function*() {
       if (this.results.get(id)!.length === 0) return
       const seen = yield* Effect.option(
-        Effect.all([Workflows.list({ name: Errand._tag, status: "running", limit: 1000 }), Workflows.show(Errand, id)])
+        Effect.all([
+          Workflows.list({ name: Errand._tag, statuses: ["running", "suspended"], limit: 1000 }),
+          Workflows.show(Errand, id)
+        ])
       )
       if (Option.isNone(seen)) return
       const [{ items }, { status }] = seen.value

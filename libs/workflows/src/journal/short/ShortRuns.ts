@@ -4,7 +4,7 @@
  *
  * 1. While it runs, its start has `isDirect`, and it has no key below `run/`. Its line lists it (`SharedJournal.directRuns`).
  * 2. If it needs more, the commit that ends its youth lists it, and removes `isDirect`. It is then like any other run.
- * 3. So whoever waits for a run with `isDirect` must watch its start, and not only its reply.
+ * 3. So a caller that waits for a run with `isDirect` must watch its start, and not only its reply.
  * 4. A finished short run is never changed in place. It is removed, or it is first _expanded_ into the keys that other runs have.
  */
 import type { ClientError, Watch } from "@dkv/client"
