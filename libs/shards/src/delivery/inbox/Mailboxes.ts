@@ -211,18 +211,16 @@ export class Mailboxes {
     }
   }
 
-  /** Returns up to `limit` waiting messages that are wanted, and all wanted signals. */
+  /** Returns up to `limit` waiting messages that are wanted, and all wanted signals. The lanes of workflows have none of those. */
   claim(limit: number, isWanted: (entry: InboxEntry) => boolean): Array<Delivery> {
     const deliveries = this.signals.filter(({ entry }) => isWanted(entry)).map(({ delivery }) => delivery)
     this.signals = this.signals.filter(({ entry }) => !isWanted(entry))
-    for (const { waiting } of this.lanes.values()) {
-      for (const entry of waiting) {
-        if (deliveries.length >= limit) break
-        if (!isWanted(entry)) continue
-        this.setState(entry, "claimed")
-        deliveries.push(deliveryOf(entry))
-        if (entry.record.interrupt !== undefined) deliveries.push(interruptOf(entry, entry.record.interrupt))
-      }
+    for (const entry of this.lanes.get("")?.waiting ?? []) {
+      if (deliveries.length >= limit) break
+      if (!isWanted(entry)) continue
+      this.setState(entry, "claimed")
+      deliveries.push(deliveryOf(entry))
+      if (entry.record.interrupt !== undefined) deliveries.push(interruptOf(entry, entry.record.interrupt))
     }
     return deliveries
   }
