@@ -55,15 +55,15 @@ export const handler: Effect.Effect<Handler, never, Actors> = Effect.gen(functio
           parent,
           body
         }
-        const served = Effect.gen(function*() {
-          const asked = yield* RequestParsing.read(incoming)
-          const allowed = yield* Authorization.check(
-            target,
-            asked,
-            authorize === "public" ? authorize : (access) => authorize(access, unread(request, body))
+        const guard: Parameters<typeof Authorization.check>[2] = authorize === "public"
+          ? authorize
+          : (access) => authorize(access, unread(request, body))
+        const served = RequestParsing.read(incoming).pipe(
+          Effect.flatMap((asked) => Authorization.check(target, asked, guard)),
+          Effect.flatMap((allowed): Effect.Effect<Routes.Response | Response, Problem.Problem, Scope.Scope> =>
+            allowed instanceof Response ? Effect.succeed(allowed) : Routes.answer(target, allowed, basePath)
           )
-          return allowed instanceof Response ? allowed : yield* Routes.answer(target, allowed, basePath)
-        })
+        )
         return method === "GET" ? served : capacity(body.length, served)
       }),
       Effect.catch((problem) =>

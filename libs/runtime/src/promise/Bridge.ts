@@ -139,7 +139,8 @@ export class Bridge implements AsyncContexts.Code {
     operation.cancel = cutOff
     try {
       const cancel = this.apart(() => begin(end))
-      if (!operation.isSettled) operation.cancel = () => (cancel(), cutOff())
+      const cancelAndCutOff = (): void => (cancel(), cutOff())
+      if (!operation.isSettled) operation.cancel = cancelAndCutOff
     } catch (error) {
       end(Exit.die(error))
     }

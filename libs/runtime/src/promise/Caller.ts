@@ -285,7 +285,8 @@ export const make = (perform: Perform): Caller => ({
     const awaiter: Awaiter = { hasLost: () => result instanceof OperationPromise && result.hasLost }
     const result: Promise<never> = perform(Effect.provideService(executed, Awaiter, awaiter))
     if (result instanceof OperationPromise) {
-      result.consumers.onChange = (isWanted) => awaiter.onChange?.(isWanted)
+      const onChange = (isWanted: boolean): void => awaiter.onChange?.(isWanted)
+      result.consumers.onChange = onChange
       result.source = inner<{ readonly _tag: string } | undefined>(workflow)?._tag
     }
     return result

@@ -138,7 +138,8 @@ export class OperationPromise<A> extends Promise<A> {
   static make<A>(): OperationPromise<A> {
     const { promise, reject, resolve } = OperationPromise.withResolvers<unknown>()
     const operation = promise as OperationPromise<A>
-    operation.forward = () => void operation.result.promise.then(resolve, reject)
+    const forward = (): void => void operation.result.promise.then(resolve, reject)
+    operation.forward = forward
     return operation
   }
 

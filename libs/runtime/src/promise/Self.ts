@@ -104,11 +104,13 @@ class Turn implements ActorSelf<unknown> {
     this.start = caller.start
     this.emit = caller.emit
     this.append = appendWith(bridge.perform)
-    this.now = () => new Date(clock.currentTimeMillisUnsafe())
-    this.call = (actor: Caller.Either<Caller.AnyActor>, id: string) => {
+    const now = (): Date => new Date(clock.currentTimeMillisUnsafe())
+    const call = (actor: Caller.Either<Caller.AnyActor>, id: string): never => {
       if (id === own.id && Caller.inner<Caller.AnyActor>(actor).name === type.effect.name) throw new Error(ownCall)
       return caller.call(actor, id) as never
     }
+    this.now = now
+    this.call = call
   }
 
   get caller(): string | undefined {

@@ -113,7 +113,7 @@ const workOf = (owner: Owner, code: Code, isUndo = false): Task.Work => (job) =>
   let own: Bridge.Bridge
   const begin = (bridge: Bridge.Bridge): unknown => {
     owner.attempts.add(own = bridge)
-    job.onAbort = () => bridge.abort()
+    job.onAbort = bridge.abort.bind(bridge)
     return code(new OwnAttempt(job, bridge))
   }
   const end = (exit: Exit.Exit<unknown, Failure>): void => {

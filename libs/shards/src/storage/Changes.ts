@@ -158,14 +158,16 @@ export class Changes {
 
   /** The value of a key with these changes. The commit gets the condition that no other writer has changed it. */
   read(client: Client.Client["Service"], key: string): Effect.Effect<Option.Option<Uint8Array>> {
-    return Effect.gen({ self: this }, function*() {
-      const writer = this.chain.find(({ writes }) => writes.has(key))
-      if (writer !== undefined) return Option.fromUndefinedOr(writer.writes.get(key))
-      if (this.handler !== undefined) yield* this.handler.settled
-      const stored = yield* patiently(client.get(key))
-      if (!this.expected.has(key)) this.expected.set(key, Option.getOrUndefined(stored)?.modRevision ?? 0)
-      return Option.map(stored, ({ value }) => value)
-    })
+    return Effect.gen(() => this.readOne(client, key))
+  }
+
+  private *readOne(client: Client.Client["Service"], key: string): Effect.fn.Return<Option.Option<Uint8Array>> {
+    const writer = this.chain.find(({ writes }) => writes.has(key))
+    if (writer !== undefined) return Option.fromUndefinedOr(writer.writes.get(key))
+    if (this.handler !== undefined) yield* this.handler.settled
+    const stored = yield* patiently(client.get(key))
+    if (!this.expected.has(key)) this.expected.set(key, Option.getOrUndefined(stored)?.modRevision ?? 0)
+    return Option.map(stored, ({ value }) => value)
   }
 
   /** The values below a prefix with these changes. The commit gets no condition, so it is for keys that only this actor adds. */

@@ -54,17 +54,19 @@ export class Finalizers {
 
   /** Runs all, the last one first. */
   close(exit: Exits.Any, onFailure?: (cause: Cause.Cause<never>) => void): Effect.Effect<void> {
-    return Effect.gen({ self: this }, function*() {
-      let failures: Cause.Cause<never> = Cause.empty
-      for (let last = this.all.pop(); last !== undefined; last = this.all.pop()) {
-        const { code } = last
-        const closed = yield* Effect.exit(typeof code === "object" ? Scope.close(code, exit) : code(exit))
-        if (Exit.isSuccess(closed)) continue
-        onFailure?.(closed.cause)
-        failures = Cause.combine(failures, closed.cause)
-      }
-      if (failures.reasons.length > 0) return yield* Effect.failCause(failures)
-    })
+    return Effect.gen(() => this.closeEach(exit, onFailure))
+  }
+
+  private *closeEach(exit: Exits.Any, onFailure?: (cause: Cause.Cause<never>) => void): Effect.fn.Return<void> {
+    let failures: Cause.Cause<never> = Cause.empty
+    for (let last = this.all.pop(); last !== undefined; last = this.all.pop()) {
+      const { code } = last
+      const closed = yield* Effect.exit(typeof code === "object" ? Scope.close(code, exit) : code(exit))
+      if (Exit.isSuccess(closed)) continue
+      onFailure?.(closed.cause)
+      failures = Cause.combine(failures, closed.cause)
+    }
+    if (failures.reasons.length > 0) return yield* Effect.failCause(failures)
   }
 }
 

@@ -115,38 +115,39 @@ export class OwnedRun {
 
   /** Returns when the mailbox has nothing more to do, or the shard closes. */
   serve(): Effect.Effect<void> {
-    return Effect.gen({ self: this }, function*() {
-      while (!this.isClosing) {
-        if (this.hasStarts) {
-          yield* this.advanceStarts()
-          continue
-        }
-        if (this.messages.length === 0) return
-        if (this.address.entityType === Format.clockType) {
-          yield* Effect.forEach(this.messages, (message) => Layout1Sleeps.end(this.shared, message))
-          continue
-        }
-        this.isStale = false
+    return Effect.gen(() => this.rounds())
+  }
 
-        const exit = yield* Fiber.await(yield* Effect.forkChild(this.round(), { startImmediately: true }))
-        if (Exit.isFailure(exit) && Exit.hasDies(exit)) {
-          yield* Effect.logError(
-            `the keys of ${this.address.entityType} ${this.address.entityId} cannot be read`,
-            exit.cause
-          )
-        } else if (Exit.isFailure(exit) ? this.isStale : exit.value !== "blocked") {
-          if (Exit.isFailure(exit) || exit.value !== "undecided") this.blocks = 0
-          continue
-        }
-        const millis = Math.min(Limits.tickMillis * 2 ** this.blocks++, Limits.blockedMillisMax)
-        yield* this.place.leaveFor((blocked) =>
-          Effect.timeoutOption(
-            this.changed.wait,
-            this.blocks === 1 ? millis : Math.max(millis, blocked * blockedSpacingMillis)
-          )
-        )
+  private *rounds(): Effect.fn.Return<void> {
+    while (!this.isClosing) {
+      if (this.hasStarts) {
+        yield* this.advanceStarts()
+        continue
       }
-    })
+      if (this.messages.length === 0) return
+      if (this.address.entityType === Format.clockType) {
+        yield* Effect.forEach(this.messages, (message) => Layout1Sleeps.end(this.shared, message))
+        continue
+      }
+      this.isStale = false
+      const exit = yield* Fiber.await(yield* Effect.forkChild(this.round(), { startImmediately: true }))
+      if (Exit.isFailure(exit) && Exit.hasDies(exit)) {
+        yield* Effect.logError(
+          `the keys of ${this.address.entityType} ${this.address.entityId} cannot be read`,
+          exit.cause
+        )
+      } else if (Exit.isFailure(exit) ? this.isStale : exit.value !== "blocked") {
+        if (Exit.isFailure(exit) || exit.value !== "undecided") this.blocks = 0
+        continue
+      }
+      const millis = Math.min(Limits.tickMillis * 2 ** this.blocks++, Limits.blockedMillisMax)
+      yield* this.place.leaveFor((blocked) =>
+        Effect.timeoutOption(
+          this.changed.wait,
+          this.blocks === 1 ? millis : Math.max(millis, blocked * blockedSpacingMillis)
+        )
+      )
+    }
   }
 
   onMessages(): void {
@@ -243,81 +244,85 @@ export class OwnedRun {
   }
 
   private round(): Effect.Effect<RoundEnd> {
-    const { address, lock, shared, shared: { fork, groupCommit, store, store: { layout }, youngRuns } } = this
+    const { address, lock, shared: { store: { layout }, youngRuns } } = this
     const youth = new Youth({ address, layout, lock, mailbox: this.mailbox.prefix, youngRuns })
-    return Effect.gen({ self: this }, function*() {
-      const hint = this.messages.find(isStart)
-      this.asleep = shared.cache.take(this.mailbox.prefix)
-      if (!this.messages.every(RunMessages.isWakeUp)) this.dropAsleep()
-      const journal = this.asleep?.state.journal ?? (yield* youth.load(hint, () => this.load(hint)))
-      this.isAway = journal.lock !== undefined
-      // The owner that has crashed has not had a run with a lock of its own.
-      this.isInDoubt ??= !this.isAway && journal.start !== undefined && journal.result === undefined &&
-        followsCrash(lock, hint)
-      if (this.isAway) return yield* this.takeOver(journal)
-      this.place.weigh(journal.weight)
-      const left = this.suspected = this.isInDoubt && this.blocks === 0 && journal.start !== undefined
-        ? Deferred.makeUnsafe<boolean>()
-        : undefined
-      const verdict = left &&
-        (yield* shared.admitSuspect({
-          requestId: journal.start!.envelope.requestId,
-          title: Format.titleOf(journal.start!),
-          left
-        }))
-      const fiber = yield* Effect.fiber
-      const prefix = layout.requests(address)
-      const reply = journal.start && layout.replies(journal.start.envelope.requestId)
-      // The journal lacks the keys of earlier rounds.
-      const isGuarded = (key: string): boolean =>
-        key === reply || (key.startsWith(prefix) && !key.startsWith(Format.roundTag, prefix.length))
-      const fence = this.fence = this.asleep?.dependencies.lock ?? { ...lock }
-      // Only a round that begins with the kill has its rank. The results of an earlier one could take the space of all kills.
-      const rankMax = journal.events.has(control.kill) ? ranks.control : ranks.undo
-      const young = youth.begin(journal, hint)
-      const writer = new Writer({
-        store,
-        groupCommit,
-        lock: fence,
-        fork,
-        isGuarded,
-        chunk: () => rows,
-        takeLine: () => young?.takeLine(),
-        revisions: journal.revisions,
-        quota: () => this.quotaFor(journal),
-        rank: () => this.rankOf(journal),
-        rankMax,
-        hasNewQuota: shared.reserveLock.released,
-        explain: shared.sender.reserve.explain,
-        onStale: () => {
-          this.isStale = true
-          fiber.interruptUnsafe()
-        }
-      })
-      const rows: RunWrites = new RunWrites(shared.sender, address, journal, young)
-      youth.attach(writer, rows)
-      const loaded = this.loaded = { shared, lock: fence, journal, writer, rows, endYouth: youth.end }
-      this.isBusy = true
-      return yield* Effect.ensuring(
-        Effect.tap(this.act(loaded, verdict), () => {
-          youth.end()
-          return writer.flush()
-        }),
-        Effect.sync(() => {
-          writer.close()
-          shared.reserveLock.release(this)
-          this.isBusy = false
-          for (const message of this.mailbox.entries.values()) {
-            if (message.state === "running") message.state = "claimed"
-          }
-        })
-      )
-    }).pipe(Effect.onExit((exit) => Effect.sync(() => {
+    return Effect.onExit(Effect.gen(() => this.loadAndAct(youth)), (exit) => {
       youth.leave()
       this.endSuspicion(Exit.isSuccess(exit) && !this.isClosing)
       this.dropAsleep()
       this.place.weigh(0)
-    })))
+      return Effect.void
+    })
+  }
+
+  private *loadAndAct(youth: Youth): Effect.fn.Return<RoundEnd> {
+    const { address, lock, shared, shared: { fork, groupCommit, store, store: { layout } } } = this
+    const hint = this.messages.find(isStart)
+    this.asleep = shared.cache.take(this.mailbox.prefix)
+    if (!this.messages.every(RunMessages.isWakeUp)) this.dropAsleep()
+    const journal = this.asleep?.state.journal ?? (yield* youth.load(hint, () => this.load(hint)))
+    this.isAway = journal.lock !== undefined
+    // The owner that has crashed has not had a run with a lock of its own.
+    this.isInDoubt ??= !this.isAway && journal.start !== undefined && journal.result === undefined &&
+      followsCrash(lock, hint)
+    if (this.isAway) return yield* this.takeOver(journal)
+    this.place.weigh(journal.weight)
+    const left = this.suspected = this.isInDoubt && this.blocks === 0 && journal.start !== undefined
+      ? Deferred.makeUnsafe<boolean>()
+      : undefined
+    const verdict = left &&
+      (yield* shared.admitSuspect({
+        requestId: journal.start!.envelope.requestId,
+        title: Format.titleOf(journal.start!),
+        left
+      }))
+    const fiber = yield* Effect.fiber
+    const prefix = layout.requests(address)
+    const reply = journal.start && layout.replies(journal.start.envelope.requestId)
+    // The journal lacks the keys of earlier rounds.
+    const isGuarded = (key: string): boolean =>
+      key === reply || (key.startsWith(prefix) && !key.startsWith(Format.roundTag, prefix.length))
+    const fence = this.fence = this.asleep?.dependencies.lock ?? { ...lock }
+    // Only a round that begins with the kill has its rank. The results of an earlier one could take the space of all kills.
+    const rankMax = journal.events.has(control.kill) ? ranks.control : ranks.undo
+    const young = youth.begin(journal, hint)
+    const writer = new Writer({
+      store,
+      groupCommit,
+      lock: fence,
+      fork,
+      isGuarded,
+      chunk: () => rows,
+      takeLine: () => young?.takeLine(),
+      revisions: journal.revisions,
+      quota: () => this.quotaFor(journal),
+      rank: () => this.rankOf(journal),
+      rankMax,
+      hasNewQuota: shared.reserveLock.released,
+      explain: shared.sender.reserve.explain,
+      onStale: () => {
+        this.isStale = true
+        fiber.interruptUnsafe()
+      }
+    })
+    const rows: RunWrites = new RunWrites(shared.sender, address, journal, young)
+    youth.attach(writer, rows)
+    const loaded = this.loaded = { shared, lock: fence, journal, writer, rows, endYouth: youth.end }
+    this.isBusy = true
+    return yield* Effect.ensuring(
+      Effect.tap(Effect.gen(() => this.act(loaded, verdict)), () => {
+        youth.end()
+        return writer.flush()
+      }),
+      Effect.sync(() => {
+        writer.close()
+        shared.reserveLock.release(this)
+        this.isBusy = false
+        for (const message of this.mailbox.entries.values()) {
+          if (message.state === "running") message.state = "claimed"
+        }
+      })
+    )
   }
 
   /** Waits for news of a run that has a lock of its own, or deletes that lock. The next round loads the journal again. */
@@ -390,83 +395,81 @@ export class OwnedRun {
     if (this.suspected !== undefined) Deferred.doneUnsafe(this.suspected, Effect.succeed(isCleared))
   }
 
-  private act(loaded: PassOutcomes.Loaded, verdict: string | undefined): Effect.Effect<RoundEnd> {
-    return Effect.gen({ self: this }, function*() {
-      const { journal, journal: { events, head, result, start }, rows, shared, writer } = loaded
-      const known = this.messages.filter(({ created }) => this.asleep !== undefined || created <= journal.revision)
-      if (start === undefined || !RunMessages.isAwake(journal, known)) {
-        return yield* RunMessages.dismiss(loaded, this.address, known)
+  private *act(loaded: PassOutcomes.Loaded, verdict: string | undefined): Effect.fn.Return<RoundEnd> {
+    const { journal, journal: { events, head, result, start }, rows, shared, writer } = loaded
+    const known = this.messages.filter(({ created }) => this.asleep !== undefined || created <= journal.revision)
+    if (start === undefined || !RunMessages.isAwake(journal, known)) {
+      return yield* RunMessages.dismiss(loaded, this.address, known)
+    }
+    this.isInDoubt ||= head?.isInDoubt === true
+    if (start.steps !== undefined) yield* Restarts.unfold(writer, rows)
+    if (
+      result !== undefined || (head === undefined
+        ? (start.isListed ?? start.isDirect) !== true || events.has(control.restart)
+        : head.status !== "running" && head.status !== "blocked")
+    ) {
+      yield* this.markRunning(loaded)
+    }
+    const topics = RunMessages.receive(loaded, this.messages)
+    if ([control.restart, control.skip].some((name) => events.has(name))) this.forgetPasses()
+    if (events.has(control.restart)) {
+      if (!Restarts.isContinued(journal) && !Restarts.isOvertaken(journal)) yield* Admission.leave(loaded)
+      yield* Effect.andThen(PassOutcomes.release(loaded), () => Restarts.restart(loaded))
+      if (!Restarts.isContinued(journal)) return
+      this.keepUnread(journal)
+      return yield* KeptChildren.release(shared, journal)
+    }
+    if (events.has(control.skip)) return yield* Restarts.skip(writer, rows)
+    if (events.has(control.kill)) {
+      const { exit } = events.get(control.kill)!
+      const kill = exit._tag === "Success" ? exit.value as Format.Kill | null : null
+      yield* Children.interruptAll(shared, journal, () => true, new Set(kill?.spared))
+      return yield* this.leave(
+        loaded,
+        PassOutcomes.finish(loaded, nothing, Exit.die(new Error("an operator has killed the workflow")))
+      )
+    }
+    const stray = topics.find((topic) => topic.startsWith(Format.strayPrefix))?.slice(Format.strayPrefix.length)
+    if (verdict !== undefined || stray !== undefined) {
+      const error = new Error(stray ?? `${verdict}: its code seems to end the process`)
+      const pause = { status: "paused", error, ...stray !== undefined && { isBreach: true as const } } as const
+      return yield* this.leave(
+        loaded,
+        PassOutcomes.suspend(loaded, { pause }, { entries: [], wakeAt: undefined, isInDoubt: this.isInDoubt })
+      )
+    }
+    const definition = shared.definitions.get(this.address.entityType)
+    if (this.isClosing) return
+    if (definition !== undefined) {
+      if (this.asleep?.dependencies.definition !== definition) this.dropAsleep()
+      const admission = this.asleep === undefined && Admission.isNeeded(loaded, definition)
+        ? yield* Admission.admit(loaded, definition)
+        : undefined
+      if (admission !== undefined && admission._tag !== "Admitted" && journal.isInterrupted) {
+        return yield* this.leave(loaded, PassOutcomes.finish(loaded, nothing, Exit.interrupt()))
       }
-      this.isInDoubt ||= head?.isInDoubt === true
-      if (start.steps !== undefined) yield* Restarts.unfold(writer, rows)
-      if (
-        result !== undefined || (head === undefined
-          ? (start.isListed ?? start.isDirect) !== true || events.has(control.restart)
-          : head.status !== "running" && head.status !== "blocked")
-      ) {
-        yield* this.markRunning(loaded)
+      if (admission?._tag === "Blocked") {
+        return yield* Effect.as(PassOutcomes.block(loaded, admission.reason), "blocked" as const)
       }
-      const topics = RunMessages.receive(loaded, this.messages)
-      if ([control.restart, control.skip].some((name) => events.has(name))) this.forgetPasses()
-      if (events.has(control.restart)) {
-        if (!Restarts.isContinued(journal) && !Restarts.isOvertaken(journal)) yield* Admission.leave(loaded)
-        yield* Effect.andThen(PassOutcomes.release(loaded), () => Restarts.restart(loaded))
-        if (!Restarts.isContinued(journal)) return
-        this.keepUnread(journal)
-        return yield* KeptChildren.release(shared, journal)
-      }
-      if (events.has(control.skip)) return yield* Restarts.skip(writer, rows)
-      if (events.has(control.kill)) {
-        const { exit } = events.get(control.kill)!
-        const kill = exit._tag === "Success" ? exit.value as Format.Kill | null : null
-        yield* Children.interruptAll(shared, journal, () => true, new Set(kill?.spared))
+      if (admission?._tag === "Queued") {
+        const { entry } = admission
         return yield* this.leave(
           loaded,
-          PassOutcomes.finish(loaded, nothing, Exit.die(new Error("an operator has killed the workflow")))
-        )
-      }
-      const stray = topics.find((topic) => topic.startsWith(Format.strayPrefix))?.slice(Format.strayPrefix.length)
-      if (verdict !== undefined || stray !== undefined) {
-        const error = new Error(stray ?? `${verdict}: its code seems to end the process`)
-        const pause = { status: "paused", error, ...stray !== undefined && { isBreach: true as const } } as const
-        return yield* this.leave(
-          loaded,
-          PassOutcomes.suspend(loaded, { pause }, { entries: [], wakeAt: undefined, isInDoubt: this.isInDoubt })
-        )
-      }
-      const definition = shared.definitions.get(this.address.entityType)
-      if (this.isClosing) return
-      if (definition !== undefined) {
-        if (this.asleep?.dependencies.definition !== definition) this.dropAsleep()
-        const admission = this.asleep === undefined && Admission.isNeeded(loaded, definition)
-          ? yield* Admission.admit(loaded, definition)
-          : undefined
-        if (admission !== undefined && admission._tag !== "Admitted" && journal.isInterrupted) {
-          return yield* this.leave(loaded, PassOutcomes.finish(loaded, nothing, Exit.interrupt()))
-        }
-        if (admission?._tag === "Blocked") {
-          return yield* Effect.as(PassOutcomes.block(loaded, admission.reason), "blocked" as const)
-        }
-        if (admission?._tag === "Queued") {
-          const { entry } = admission
-          return yield* this.leave(
+          PassOutcomes.suspend(
             loaded,
-            PassOutcomes.suspend(
-              loaded,
-              {},
-              { entries: [entry], wakeAt: entry.dueAt, isInDoubt: this.isInDoubt && journal.entries.size > 1 }
-            )
+            {},
+            { entries: [entry], wakeAt: entry.dueAt, isInDoubt: this.isInDoubt && journal.entries.size > 1 }
           )
-        }
-        Admission.unqueue(loaded)
-        return yield* Tracing.traced(definition, loaded, this.pass(loaded, definition, topics))
+        )
       }
-      // At the start of a runner, the type may only be late.
-      if (this.blocks > 0) {
-        yield* PassOutcomes.block(loaded, `the runner has no workflow ${Format.nameOf(this.address)}`)
-      }
-      return "blocked" as const
-    })
+      Admission.unqueue(loaded)
+      return yield* Tracing.traced(definition, loaded, Effect.gen(() => this.pass(loaded, definition, topics)))
+    }
+    // At the start of a runner, the type may only be late.
+    if (this.blocks > 0) {
+      yield* PassOutcomes.block(loaded, `the runner has no workflow ${Format.nameOf(this.address)}`)
+    }
+    return "blocked" as const
   }
 
   /** An event also wakes a run that is in the queue of a limit. It stays listed there. */
@@ -482,57 +485,59 @@ export class OwnedRun {
     )
   }
 
-  private pass(loaded: PassOutcomes.Loaded, definition: Definition, topics: Array<string>): Effect.Effect<RoundEnd> {
-    return Effect.gen({ self: this }, function*() {
-      const { guards, shared, shared: { limiter, pacing, session } } = this
-      const { journal, lock, writer } = loaded
-      const pass = this.asleep ?? new Pass(
-        { context: yield* Effect.context(), definition, lease: session, limiter, lock, pacing },
-        journal,
-        {
-          assumed: guards.assumed,
-          followsCrash: this.isInDoubt === true,
-          replaysAtEnd: Context.get(definition.context, IdleRunMillis) === 0
-        }
-      )
-      this.live = { loaded, pass }
-      const ended = yield* Effect.ensuring(
-        pass.run(this.ownerOf(loaded), () => this.wake(loaded, pass, topics)),
-        Effect.sync(() => {
-          this.live = undefined
-          this.isInDoubt = pass.state.isInDoubt
-        })
-      )
-      const end = ended._tag === "Asleep" ? ended : guards.after(ended, pass.state)
-      const isLeft = ended._tag === "Asleep" || ended._tag === "Blocked" || (ended._tag === "Suspended" && !ended.pause)
-      pass.body.onStray = !isLeft ? undefined : (reason) => {
-        const topic = Format.strayPrefix + reason.slice(0, Limits.reasonLengthMax)
-        if (shared.definitions.get(this.address.entityType) === definition) {
-          RunMessages.wakerOf(shared, this.address, topic)()
-        }
+  private *pass(
+    loaded: PassOutcomes.Loaded,
+    definition: Definition,
+    topics: Array<string>
+  ): Effect.fn.Return<RoundEnd> {
+    const { guards, shared, shared: { limiter, pacing, session } } = this
+    const { journal, lock, writer } = loaded
+    const pass = this.asleep ?? new Pass(
+      { context: yield* Effect.context(), definition, lease: session, limiter, lock, pacing },
+      journal,
+      {
+        assumed: guards.assumed,
+        followsCrash: this.isInDoubt === true,
+        replaysAtEnd: Context.get(definition.context, IdleRunMillis) === 0
       }
-      // The last turn may commit with the result of the run. All else waits for it.
-      if (end._tag !== "Finished" || journal.entries.values().some(({ ticket }) => ticket)) yield* writer.flush()
-      switch (end._tag) {
-        case "Again":
-          return ended._tag === "Again" ? undefined : "undecided" as const
-        case "Blocked":
-          return yield* Effect.as(PassOutcomes.block(loaded, end.reason, end.stack), "blocked" as const)
-        case "Suspended":
-          return yield* this.leave(loaded, PassOutcomes.suspend(loaded, end, pass.state.waits))
-        case "Asleep":
-          return yield* this.sleep(loaded, pass)
-        case "Finished":
-          // The key may get its next run at once.
-          this.forgetPasses()
-          return yield* this.leave(loaded, PassOutcomes.finish(loaded, definition.workflow, pass.body.exit!))
-        case "Continued": {
-          const event = { name: control.restart, exit: Exits.success(end.restart) }
-          yield* persistently("continue a workflow")(RunRequests.signal(shared, this.address, event))
-          this.keepUnread(loaded.journal)
-        }
+    )
+    this.live = { loaded, pass }
+    const ended = yield* Effect.ensuring(
+      pass.run(this.ownerOf(loaded), () => this.wake(loaded, pass, topics)),
+      Effect.sync(() => {
+        this.live = undefined
+        this.isInDoubt = pass.state.isInDoubt
+      })
+    )
+    const end = ended._tag === "Asleep" ? ended : guards.after(ended, pass.state)
+    const isLeft = ended._tag === "Asleep" || ended._tag === "Blocked" || (ended._tag === "Suspended" && !ended.pause)
+    pass.body.onStray = !isLeft ? undefined : (reason) => {
+      const topic = Format.strayPrefix + reason.slice(0, Limits.reasonLengthMax)
+      if (shared.definitions.get(this.address.entityType) === definition) {
+        RunMessages.wakerOf(shared, this.address, topic)()
       }
-    })
+    }
+    // The last turn may commit with the result of the run. All else waits for it.
+    if (end._tag !== "Finished" || journal.entries.values().some(({ ticket }) => ticket)) yield* writer.flush()
+    switch (end._tag) {
+      case "Again":
+        return ended._tag === "Again" ? undefined : "undecided" as const
+      case "Blocked":
+        return yield* Effect.as(PassOutcomes.block(loaded, end.reason, end.stack), "blocked" as const)
+      case "Suspended":
+        return yield* this.leave(loaded, PassOutcomes.suspend(loaded, end, pass.state.waits))
+      case "Asleep":
+        return yield* this.sleep(loaded, pass)
+      case "Finished":
+        // The key may get its next run at once.
+        this.forgetPasses()
+        return yield* this.leave(loaded, PassOutcomes.finish(loaded, definition.workflow, pass.body.exit!))
+      case "Continued": {
+        const event = { name: control.restart, exit: Exits.success(end.restart) }
+        yield* persistently("continue a workflow")(RunRequests.signal(shared, this.address, event))
+        this.keepUnread(loaded.journal)
+      }
+    }
   }
 
   private ownerOf(loaded: PassOutcomes.Loaded): Owner {

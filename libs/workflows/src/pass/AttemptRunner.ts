@@ -234,6 +234,6 @@ export class AttemptRunner {
   private fork<A>(running: Running, effect: Effect.Effect<A>, next: (value: A) => void): void {
     running.cancel = undefined
     const fiber = Effect.runForkWith(this.dependencies.context)(Effect.map(effect, next))
-    running.cancel ??= () => fiber.interruptUnsafe()
+    running.cancel ??= fiber.interruptUnsafe.bind(fiber)
   }
 }

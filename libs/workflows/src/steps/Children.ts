@@ -104,12 +104,11 @@ export const perform = (access: Parts, body: Body, child: Child): Effect.Effect<
   })
   const key = Format.keyOf({ kind: "child", name })
   const noted = Awaiter.use((awaiter) => {
-    if (awaiter !== undefined) {
-      awaiter.onChange = (wants) => {
-        if (!body.surroundings.isOpen) return
-        body.host.input({ _tag: "Lose", key, hasLost: !wants && !isWanted(body, key, awaiter) })
-      }
+    const onChange = (wants: boolean): void => {
+      if (!body.surroundings.isOpen) return
+      body.host.input({ _tag: "Lose", key, hasLost: !wants && !isWanted(body, key, awaiter) })
     }
+    if (awaiter !== undefined) awaiter.onChange = onChange
     return Effect.tap(result, () => Effect.sync(() => first.hasResult ||= child.isAwaited && !awaiter?.hasLost()))
   })
   return Effect.flatMap(noted, (exit) => {
