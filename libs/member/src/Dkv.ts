@@ -3,6 +3,7 @@
  * clients, and keeps its membership up to date. `Parts` supplies storage and connections, so the same layer runs as a
  * process with disks and sockets, or as one of three members in a test.
  */
+import * as Continuation from "./archive/Continuation.ts"
 import type { Client } from "@dkv/client"
 import { Kv } from "@dkv/kv"
 import { Loopback } from "@dkv/protocol"
@@ -69,7 +70,8 @@ export const layer = <E, R>(
     const listening = Effect.raceFirst(FormerCluster.listen(self), Deferred.await(self.initialised))
     const joining = (listens ? listening : Effect.void).pipe(
       Effect.andThen(RestoreStart.settle(self, parts)),
-      Effect.andThen(Bootstrap.run(self, parts.listenPeerAddress))
+      Effect.andThen(Continuation.settle(self, parts)),
+      Effect.andThen(Bootstrap.run(self, parts.listenPeerAddress, Continuation.whyNotFound(parts.archive)))
     )
     // Clients wait while the member listens. A refusal would fail a script that calls right after the start.
     const usualMillis = listens ? Limits.formerPeersMillis : 0

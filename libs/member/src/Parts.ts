@@ -2,6 +2,7 @@
  * The exchangeable parts of a member: where it keeps its record, log and state, and how others connect to it.
  * `MemoryParts` and `@dkv/member/node` have the usual choices. Any layer that meets the contract of its service works.
  */
+import type { Archive } from "./archive/Archive.ts"
 import type { LogStore, SnapshotStore, StateMachine } from "@dkv/raft"
 import type { KvReader } from "@dkv/kv"
 import type { Gateways, MemberInfo } from "@dkv/server"
@@ -44,6 +45,8 @@ export interface Parts<E, R> {
    * the present record again.
    */
   readonly watchData?: (saveRecord: Effect.Effect<Record, MemberRecordError>) => Effect.Effect<never, E, R>
+  /** Where the cluster keeps its continuous backup. Default: it has none. */
+  readonly archive?: Archive | undefined
   /** Opened last, when all gateways are registered. */
   readonly clientPort: Layer.Layer<never, E, R | Gateways.Gateways>
   /**

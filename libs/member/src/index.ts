@@ -1,6 +1,10 @@
 /** One member of a dkv cluster. `@dkv/member/node` has the durable member over TCP. */
 export { Address } from "@dkv/protocol"
 export { MemberStopped } from "@dkv/raft"
+export * as Archive from "./archive/Archive.ts"
+export * as Bucket from "./archive/Bucket.ts"
+export * as MemoryBucket from "./archive/buckets/MemoryBucket.ts"
+export * as Replay from "./archive/Replay.ts"
 export * as Restore from "./backup/Restore.ts"
 export * as GossipSettings from "./config/GossipSettings.ts"
 export * as MemberConfig from "./config/MemberConfig.ts"

@@ -6,6 +6,7 @@
  * an entry of a new term.
  */
 import { Effect, Option, Random } from "effect"
+import { batchCount, headAfter, Meta } from "./apply/Batch.ts"
 import * as ConfigurationCodec from "./codec/ConfigurationCodec.ts"
 import * as MetaCodec from "./codec/MetaCodec.ts"
 import * as ClusterLevel from "./core/ClusterLevel.ts"
@@ -15,6 +16,7 @@ import { EntryKind } from "./core/Entry.ts"
 import { LogShape } from "./core/LogShape.ts"
 import * as Entry from "./Entry.ts"
 import type { LogStoreError } from "./LogStore.ts"
+import * as Limits from "./Limits.ts"
 import { LogStore } from "./LogStore.ts"
 import { MembershipError } from "./RaftError.ts"
 import * as Recovery from "./node/Recovery.ts"
@@ -66,6 +68,32 @@ export const durablyApplied: Effect.Effect<Option.Option<Applied>, StateMachineE
     return Option.some({ index, term })
   }
 )
+
+/** Applies committed entries to a state, as a running member would. */
+export interface Replayer {
+  readonly applied: () => Applied
+  /** The entries must follow the applied one. */
+  readonly apply: (entries: ReadonlyArray<Entry.Entry>) => Effect.Effect<void, StateMachineError>
+}
+
+/** Continues the present state, which must not be empty. Make a new one after any other change of that state. */
+export const replayer: Effect.Effect<Replayer, StateMachineError, StateMachine> = Effect.gen(function*() {
+  const stateMachine = yield* StateMachine
+  const recovered = yield* stateMachine.recover
+  let head = yield* Recovery.decodeHead(Option.getOrThrow(recovered.head))
+  const sessions = yield* Recovery.readSessions(recovered, head)
+  const apply = Effect.fnUntraced(function*(entries: ReadonlyArray<Entry.Entry>) {
+    for (let from = 0; from < entries.length;) {
+      const next = entries.slice(from, from + Limits.applyEntriesMax)
+      const batch = next.slice(0, batchCount(next, stateMachine.batchShare))
+      const plan = sessions.plan(batch)
+      head = headAfter(head, batch, sessions.openGroup)
+      plan.answers(yield* stateMachine.apply(plan.commands, new Meta(head, plan.changes)))
+      from += batch.length
+    }
+  })
+  return { applied: () => head, apply }
+})
 
 /**
  * Makes a state the start of a new cluster, in which `member` is the only member. The state comes from another member,

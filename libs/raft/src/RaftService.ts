@@ -1,7 +1,7 @@
 /** What a program can do with its member of a Raft cluster. `RaftNode` has the layer. */
 import type { Timeline } from "@dkv/telemetry"
 import { Context } from "effect"
-import type { Duration, Effect, Option, Stream } from "effect"
+import type { Duration, Effect, Option, Scope, Stream } from "effect"
 import type { Capacity } from "./Capacity.ts"
 import type * as ClusterSettings from "./core/ClusterSettings.ts"
 import type { Configuration, Member } from "./core/Configuration.ts"
@@ -12,7 +12,7 @@ import type { Event } from "./Events.ts"
 import type { MembershipError, MemberStopped, RaftError } from "./RaftError.ts"
 import type { SessionId, Stamp } from "./Session.ts"
 import type { Latency } from "./ProposalLatency.ts"
-import type { StateMachineError } from "./StateMachine.ts"
+import type { Applied, SnapshotReader, StateMachineError } from "./StateMachine.ts"
 
 export interface Status {
   readonly id: MemberId
@@ -49,6 +49,11 @@ export interface Status {
   readonly removed: boolean
   /** The damage in the state, while there is any. The member then votes, and leads only if no other member can. */
   readonly damage?: string
+}
+
+export interface Snapshots {
+  /** The whole state of this member between two entries, until the scope closes. Another member could install it. */
+  readonly open: Effect.Effect<Applied & { readonly reader: SnapshotReader }, StateMachineError, Scope.Scope>
 }
 
 /** How full a bounded queue or table is. */
@@ -178,6 +183,8 @@ export class RaftNode extends Context.Service<RaftNode, {
 
   readonly status: Effect.Effect<Status>
 
+  readonly snapshots?: Snapshots
+
   /** How full the queues and tables of this member are, with their limits. */
   readonly gauges: Effect.Effect<ReadonlyArray<Gauge>>
 
@@ -234,6 +241,8 @@ export interface Options {
   readonly trailingEntries?: number
   /** Log bytes after which the log is shortened; default `Limits.compactAfterBytes`. */
   readonly compactAfterBytes?: number
+  /** The log keeps the entries after this index for another reader, while the disk has room. Default: none. */
+  readonly pinnedIndex?: (() => LogIndex) | undefined
   /** How much may wait in this member, or be on its way. Each default is the limit of that name in `Limits`. */
   readonly capacity?: Partial<Capacity>
   /**

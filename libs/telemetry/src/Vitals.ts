@@ -14,6 +14,8 @@ export interface Vitals {
     { readonly use: string; readonly endsAt: string; readonly leftMillis: number; readonly endsSoon: boolean }
   >
   readonly backups?: { readonly intervalMillis: number; readonly failures: number; readonly ageMillis?: number }
+  /** Only the leader has a lag. `failure` is that of its last attempt. */
+  readonly continuousBackup?: { readonly url: string; readonly lagMillis?: number; readonly failure?: string }
 }
 
 /** Gets the time since the epoch. It must be quick, and must not throw. */

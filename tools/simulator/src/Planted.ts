@@ -723,7 +723,7 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "levels: let a batch span a rise of the level",
     breaks: ["all members apply a command at the same level"],
-    file: "libs/raft/src/apply/Applier.ts",
+    file: "libs/raft/src/apply/Batch.ts",
     find: "    if (kind === EntryKind.Configuration && count > 0) return count\n",
     replace: ""
   },
@@ -747,5 +747,19 @@ export const planted: ReadonlyArray<Planted> = [
     file: "libs/kv/src/lease/LeaseTable.ts",
     find: "typeof id === \"bigint\" || id < firstTimed",
     replace: "id < firstTimed"
+  },
+  {
+    name: "backup: take a record of another attempt for its own",
+    breaks: ["a restore equals the history at a committed index"],
+    file: "libs/member/src/archive/Records.ts",
+    find: "archive.create(nameOf(record.number), encode(record))",
+    replace: "Effect.as(archive.create(nameOf(record.number), encode(record)), true)"
+  },
+  {
+    name: "backup: remove the first record of the oldest base",
+    breaks: ["a restore equals the history at a committed index"],
+    file: "libs/member/src/archive/Bases.ts",
+    find: "Records.nameOf(oldest)",
+    replace: "Records.nameOf(oldest + 1)"
   }
 ]

@@ -10,7 +10,7 @@ import { createHash } from "node:crypto"
 import * as MemberId from "../identity/MemberId.ts"
 import type { Options } from "../identity/MemberIdentity.ts"
 import { fresh, MemberRecord } from "../identity/MemberRecord.ts"
-import type { MemberRecordError } from "../identity/MemberRecord.ts"
+import type { Continued, MemberRecordError, Record } from "../identity/MemberRecord.ts"
 import type { Parts } from "../Parts.ts"
 import * as RevisionSkip from "../repair/RevisionSkip.ts"
 import * as RunnerLeases from "../repair/RunnerLeases.ts"
@@ -21,28 +21,46 @@ export class RestoreError extends Schema.TaggedError<RestoreError>()("RestoreErr
   cause: Schema.optional(Schema.Defect())
 }) {}
 
+export type Errors = MemberRecordError | LogStore.LogStoreError | StateMachine.StateMachineError | MembershipError
+
+/** Fills the empty state of this member. */
+export type Fill<A, E, R> = (
+  member: Configuration.Member
+) => Effect.Effect<A, E, R | StateMachine.StateMachine | KvReader>
+
+export interface Filled {
+  /** It tells this data from that of other backups. */
+  readonly digest: string
+  readonly continues?: Omit<Continued, "cluster">
+}
+
 /**
  * Writes the data of the new member, and returns the id of the new cluster. `read` passes the parts of the backup on, in
- * order. The member has no record before everything else is complete.
+ * order.
  */
-export const run = Effect.fnUntraced(function*<E, R, E2, R2>(
+export const run = <E, R, E2, R2>(
   parts: Pick<Parts<E, R>, "log" | "state">,
   options: Options,
   read: (
     onPart: (part: Uint8Array) => Effect.Effect<void, StateMachine.StateMachineError>
   ) => Effect.Effect<unknown, E2, R2>
-): Effect.fn.Return<
-  string,
-  | E
-  | E2
-  | RestoreError
-  | MemberRecordError
-  | LogStore.LogStoreError
-  | StateMachine.StateMachineError
-  | MembershipError,
-  R | R2 | MemberRecord
-> {
-  const { clientAddress, initialCluster, name, peerAddress, witness = false } = options
+): Effect.Effect<string, E | E2 | RestoreError | Errors, R | R2 | MemberRecord> =>
+  makeMember<E, R, E2 | StateMachine.StateMachineError, R2>(parts, options, () =>
+    Effect.scoped(Effect.gen(function*() {
+      const writer = yield* (yield* StateMachine.StateMachine).install
+      const hash = createHash("sha256")
+      yield* read((part) => Effect.andThen(Effect.sync(() => hash.update(part)), writer.write(part)))
+      yield* writer.commit
+      return { digest: hash.digest("hex").slice(0, 16) }
+    })))
+
+/** The same for any source. The member has no record before everything else is complete. */
+export const makeMember = Effect.fnUntraced(function*<E, R, E2, R2>(
+  parts: Pick<Parts<E, R>, "log" | "state">,
+  options: Options,
+  fill: Fill<Filled, E2, R2>
+): Effect.fn.Return<string, E | E2 | RestoreError | Errors, R | R2 | MemberRecord> {
+  const { initialCluster, name, witness = false } = options
   if (witness) {
     return yield* new RestoreError({ message: "a witness holds no data: restore the backup for another member" })
   }
@@ -61,30 +79,33 @@ export const run = Effect.fnUntraced(function*<E, R, E2, R2>(
     clusterId: Option.some(clusterId),
     pending: initialCluster.map((listed) => listed.name).filter((other) => other !== name)
   }
-  const member: Configuration.Member = {
-    id: memberId,
-    name,
-    peerAddress,
-    clientAddress,
-    autoPromote: true,
-    witness: false,
-    priority: 0
-  }
-  const install = Effect.scoped(Effect.gen(function*() {
-    const { install } = yield* StateMachine.StateMachine
-    const writer = yield* install
-    const hash = createHash("sha256")
-    yield* read((part) => Effect.andThen(Effect.sync(() => hash.update(part)), writer.write(part)))
-    yield* writer.commit
-    return hash.digest("hex").slice(0, 16)
-  }))
-  const backup = yield* Effect.gen(function*() {
-    const digest = yield* install
-    yield* Offline.adoptState(member)
-    const commands = [yield* RevisionSkip.command(clusterId), ...yield* RunnerLeases.revocations]
-    yield* Offline.takeOverState(memberId, commands, RevisionSkip.level)
-    return `revision ${yield* (yield* KvReader).revision}, digest ${digest}`
-  }).pipe(Effect.provide(Layer.fresh(Layer.merge(parts.log(record), parts.state))), Effect.scoped)
-  yield* records.save({ ...record, hasLog: true, restored: { backup, stage: "unused" } })
+  const { continues, digest, revision } = yield* writeData(parts, options, record, { isHeld: true }, fill)
+  yield* records.save({
+    ...record,
+    hasLog: true,
+    restored: { backup: `revision ${revision}, digest ${digest}`, stage: "unused" },
+    ...continues && { continues: { ...continues, cluster: clusterId } }
+  })
   return clusterId
 })
+
+/** Writes the state and the log for this record, which has the id of the new cluster. With `isHeld`, its runs and timers wait. */
+export const writeData = <E, R, A, E2, R2>(
+  parts: Pick<Parts<E, R>, "log" | "state">,
+  { clientAddress, name, peerAddress }: Options,
+  record: Record,
+  { isHeld }: { readonly isHeld: boolean },
+  fill: Fill<A, E2, R2>
+): Effect.Effect<A & { readonly revision: number }, E | E2 | Errors, R | R2> =>
+  Effect.gen(function*() {
+    const id = record.memberId
+    const member = { id, name, peerAddress, clientAddress, autoPromote: true, witness: false, priority: 0 }
+    const filled = yield* fill(member)
+    yield* Offline.adoptState(member)
+    const commands = [
+      yield* RevisionSkip.command(Option.getOrThrow(record.clusterId)),
+      ...yield* RunnerLeases.revocations
+    ]
+    yield* Offline.takeOverState(id, commands, RevisionSkip.level)
+    return { ...filled, revision: yield* (yield* KvReader).revision }
+  }).pipe(Effect.provide(Layer.fresh(Layer.merge(parts.log(record), parts.state))), Effect.scoped)

@@ -38,6 +38,19 @@ export interface Restored {
   readonly stage: "unused" | "dropping" | "alone" | "joined"
 }
 
+/** What `dkv restore` has read from a bucket, until the new cluster has taken that over. See `archive/Replay.ts`. */
+export const Continued = Schema.Struct({
+  cluster: Schema.String,
+  history: Schema.String,
+  folder: Schema.String,
+  spans: Schema.Array(Schema.Struct({ from: Schema.Int, to: Schema.Int, index: Schema.Int })),
+  index: Schema.Int,
+  term: Schema.Int,
+  /** The last record, if the restore was meant to have all. */
+  end: Schema.optionalKey(Schema.Int)
+})
+export type Continued = typeof Continued.Type
+
 export interface Record {
   /**
    * Created with the data directory, and again when damaged data is replaced: the member that starts then must not be
@@ -88,6 +101,9 @@ export interface Record {
   readonly rivalCluster?: string
   /** The id of the cluster that has replaced that of this member. See `Successor`. */
   readonly successor?: string
+  /** It is filling its state from a bucket, and has no cluster yet. See `archive/Continuation.ts`. */
+  readonly isRestoring?: boolean
+  readonly continues?: Continued
   /** The last start had `disableAuth`. See `DisableAuth`. */
   readonly hasDisabledAuth?: boolean
 }

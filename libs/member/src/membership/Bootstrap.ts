@@ -24,42 +24,49 @@ import type { MemberIdentity } from "../identity/MemberIdentity.ts"
 
 /**
  * Waits until the member belongs to a cluster, and returns its record. There is no time limit; the log says what the
- * member waits for. `ControlHandlers.serve` must be running.
+ * member waits for. `ControlHandlers.serve` must be running. It founds no cluster while `whyNotFound` has a reason.
  */
-export const run = Effect.fnUntraced(function*(self: MemberIdentity, listenAddress?: string): Effect.fn.Return<
-  Record,
-  MemberRecordError,
-  Control.Control
-> {
-  const record = self.record()
-  if (Option.isSome(record.clusterId)) {
-    if (self.options.forceNewCluster) {
-      yield* Effect.logWarning(
-        `--force-new-cluster has no effect: this member belongs to cluster ${record.clusterId.value} already. ` +
-          "To continue without the other members, as etcd does with this flag, stop this one and run dkv recover"
-      )
+export const run = Effect.fnUntraced(
+  function*(
+    self: MemberIdentity,
+    listenAddress?: string,
+    whyNotFound: Effect.Effect<string | undefined> = Effect.undefined
+  ): Effect.fn.Return<
+    Record,
+    MemberRecordError,
+    Control.Control
+  > {
+    const record = self.record()
+    if (Option.isSome(record.clusterId)) {
+      if (self.options.forceNewCluster) {
+        yield* Effect.logWarning(
+          `--force-new-cluster has no effect: this member belongs to cluster ${record.clusterId.value} already. ` +
+            "To continue without the other members, as etcd does with this flag, stop this one and run dkv recover"
+        )
+      }
+      return record
     }
-    return record
+    const log = yield* makeReporter
+    const mismatch = portMismatch(self, listenAddress)
+    const report: Report = (reason) => {
+      self.setWaiting(mismatch + reason)
+      return log(mismatch + reason)
+    }
+    const startedAt = yield* Monotonic.now
+    const rounds = Retry.until(Effect.gen(function*() {
+      const replies = yield* probeListed(self)
+      const waitedMillis = (yield* Monotonic.now) - startedAt
+      const forceNewCluster = self.options.forceNewCluster && waitedMillis >= Limits.forceAfterMillis
+      const decision = decide(record.memberId, { ...self.options, forceNewCluster }, replies)
+      const reason = decision._tag === "Found" ? yield* whyNotFound : undefined
+      return yield* act(self, reason === undefined ? decision : { _tag: "Wait", reason }, report)
+    }))
+    return yield* Effect.raceFirst(
+      Deferred.await(self.initialised),
+      Effect.andThen(rounds, Deferred.await(self.initialised))
+    )
   }
-  const log = yield* makeReporter
-  const mismatch = portMismatch(self, listenAddress)
-  const report: Report = (reason) => {
-    self.setWaiting(mismatch + reason)
-    return log(mismatch + reason)
-  }
-  const startedAt = yield* Monotonic.now
-  const rounds = Retry.until(Effect.gen(function*() {
-    const replies = yield* probeListed(self)
-    const waitedMillis = (yield* Monotonic.now) - startedAt
-    const forceNewCluster = self.options.forceNewCluster && waitedMillis >= Limits.forceAfterMillis
-    const decision = decide(record.memberId, { ...self.options, forceNewCluster }, replies)
-    return yield* act(self, decision, report)
-  }))
-  return yield* Effect.raceFirst(
-    Deferred.await(self.initialised),
-    Effect.andThen(rounds, Deferred.await(self.initialised))
-  )
-})
+)
 
 /** Empty if the member listens on its listed port. Another port is not refused, because a container may map one to the other. */
 const portMismatch = ({ options: { name, peerAddress } }: MemberIdentity, listenAddress = ""): string => {

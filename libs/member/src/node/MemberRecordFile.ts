@@ -6,7 +6,7 @@ import { AtomicFile, Disk } from "@dkv/storage"
 import { Effect, Layer, Option, Result, Schema } from "effect"
 import * as ControlMessage from "../control/ControlMessage.ts"
 import { recordBytesMax } from "../Limits.ts"
-import { MemberRecord, MemberRecordError } from "../identity/MemberRecord.ts"
+import { Continued, MemberRecord, MemberRecordError } from "../identity/MemberRecord.ts"
 import type { Record } from "../identity/MemberRecord.ts"
 
 /**
@@ -24,7 +24,7 @@ const Id = Schema.String.check(Schema.isPattern(/^[0-9a-f]{16}$/))
 
 const Damage = Schema.OptionFromNullOr(Schema.Struct({ memberId: Id, reason: Schema.String }))
 
-/** The last nine fields are newer. A file without them is valid. */
+/** The fields from `rebuild` on are newer. A file without them is valid. */
 const Body = Schema.fromJsonString(Schema.Struct({
   memberId: Id,
   name: Schema.String,
@@ -42,6 +42,8 @@ const Body = Schema.fromJsonString(Schema.Struct({
   diverged: Schema.optionalKey(Schema.String),
   rivalCluster: Schema.optionalKey(Schema.String),
   successor: Schema.optionalKey(Schema.String),
+  isRestoring: Schema.optionalKey(Schema.Boolean),
+  continues: Schema.optionalKey(Continued),
   hasDisabledAuth: Schema.optionalKey(Schema.Boolean)
 }))
 

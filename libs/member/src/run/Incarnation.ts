@@ -2,6 +2,7 @@
  * An incarnation is a member under one id, on data that is not damaged: log, state, the raft node on them, and the
  * background tasks for its membership.
  */
+import { Shipper } from "../archive/Shipper.ts"
 import { KvReader } from "@dkv/kv"
 import type { StateWatchStream } from "@dkv/kv"
 import { LogStore, RaftNode, StateMachine, WitnessStateMachine } from "@dkv/raft"
@@ -46,7 +47,10 @@ export const open = Effect.fnUntraced(
     const clusterId = Option.getOrElse(record.clusterId, () => "")
     const { electionTimeoutMillis, heartbeatMillis, keepLevel = false } = options
     const damage = yield* Queue.sliding<StateMachine.StateMachineError>(1)
+    const { archive } = parts
+    const shipper = archive === undefined || record.witness ? undefined : new Shipper()
     const raft = RaftNode.layer({
+      pinnedIndex: shipper?.pinnedIndex,
       id: memberId,
       logStop: false,
       witness: record.witness,
@@ -83,6 +87,21 @@ export const open = Effect.fnUntraced(
     const former = yield* Effect.forkScoped(FormerCluster.watch(self, node))
     const successor = yield* Effect.forkScoped(Successor.watch(self, node))
     const data = yield* Effect.forkScoped(parts.watchData?.(self.update((same) => same)) ?? Effect.never)
+    /** The error of a read that may go on elsewhere, such as that of a backup. */
+    const noteDamage = (error: StateMachine.StateMachineError) =>
+      error.reason === "Corrupt" ? Queue.offer(damage, error) : Effect.void
+    const shipping = shipper?.run({
+      archive: archive!,
+      node,
+      log: self.log()!,
+      reader: state,
+      cluster: clusterId,
+      formerClusters: record.formerClusters,
+      name: options.name,
+      version: options.version,
+      onStateError: noteDamage
+    })
+    const shipped = yield* Effect.forkScoped(shipping ?? Effect.never)
     const failures: ReadonlyArray<Effect.Effect<never, unknown>> = [
       node.stopped,
       Fiber.join(removal),
@@ -91,12 +110,10 @@ export const open = Effect.fnUntraced(
       Fiber.join(former),
       Fiber.join(successor),
       Fiber.join(data),
+      Fiber.join(shipped),
       Deferred.await(unreadable)
     ]
     yield* Effect.logInfo(`${options.name} (member ${memberId}) runs in cluster ${clusterId}`)
-    /** The error of a read that may go on elsewhere, such as that of a backup. */
-    const noteDamage = (error: StateMachine.StateMachineError) =>
-      error.reason === "Corrupt" ? Queue.offer(damage, error) : Effect.void
     /** The error of a client's read. */
     const noteUnreadable = (error: StateMachine.StateMachineError) =>
       Effect.flatMap(

@@ -5,12 +5,8 @@
  * Owns the applied position. Snapshots are taken and installed while it is paused.
  */
 import { Effect, Semaphore } from "effect"
-import * as ConfigurationCodec from "../codec/ConfigurationCodec.ts"
-import * as MetaCodec from "../codec/MetaCodec.ts"
-import * as SessionCodec from "../codec/SessionCodec.ts"
-import * as ClusterLevel from "../core/ClusterLevel.ts"
+import type * as MetaCodec from "../codec/MetaCodec.ts"
 import type { LogIndex } from "../core/Entry.ts"
-import { EntryKind } from "../core/Entry.ts"
 import { invariant } from "../core/Invariant.ts"
 import type { Entry } from "../Entry.ts"
 import type { EntryCache } from "../log/EntryCache.ts"
@@ -20,10 +16,11 @@ import { LogStore } from "../LogStore.ts"
 import type { Mailbox } from "../actor/Mailbox.ts"
 import type { Proposals } from "../proposal/Proposals.ts"
 import type { Plan, Sessions } from "../session/Sessions.ts"
-import type { RaftMeta, StateMachineError } from "../StateMachine.ts"
+import type { StateMachineError } from "../StateMachine.ts"
 import { StateMachine } from "../StateMachine.ts"
 import * as StopReason from "../StopReason.ts"
 import * as Wakeup from "../actor/Wakeup.ts"
+import { batchCount, headAfter, Meta } from "./Batch.ts"
 
 export interface Applier {
   /** The state machine's position and the configuration there. */
@@ -160,40 +157,6 @@ export const make = Effect.fnUntraced(function*(options: {
 
 const none: ReadonlyArray<Entry> = []
 
-/** A class, because the runtime would define a getter in an object literal again for every batch. */
-class Meta implements RaftMeta {
-  private readonly next: MetaCodec.Head
-  readonly changes: Plan["changes"]
-
-  constructor(next: MetaCodec.Head, changes: Plan["changes"]) {
-    this.next = next
-    this.changes = changes
-  }
-
-  get head(): Uint8Array {
-    return MetaCodec.encodeHead(this.next)
-  }
-
-  get level(): number {
-    return ClusterLevel.of(this.next.configuration)
-  }
-}
-
-/** How many of the entries go into one batch, at least one. A configuration begins a batch, so all its commands have one level. */
-const batchCount = (entries: ReadonlyArray<Entry>, batchShare: StateMachine["Service"]["batchShare"]): number => {
-  let taken = 0
-  for (let count = 0; count < entries.length; count++) {
-    const { data, index, kind } = entries[count]!
-    if (kind === EntryKind.Configuration && count > 0) return count
-    if (batchShare === undefined) continue
-    if (kind === EntryKind.Command) taken += batchShare(data, 0, index)
-    else if (kind === EntryKind.SessionCommand) taken += batchShare(data, SessionCodec.commandStart(data), index)
-    else continue
-    if (taken > 1 && count > 0) return count
-  }
-  return entries.length
-}
-
 /** A witness executes no commands and keeps no sessions. It only applies configurations. */
 const nothing: Plan = {
   commands: [],
@@ -201,19 +164,4 @@ const nothing: Plan = {
   changes: () => [],
   answers: () => [],
   refusals: new Map()
-}
-
-const headAfter = (
-  head: MetaCodec.Head,
-  entries: ReadonlyArray<Entry>,
-  group: MetaCodec.Head["group"]
-): MetaCodec.Head => {
-  const last = entries[entries.length - 1]!
-  let { configuration, configurationIndex } = head
-  for (const entry of entries) {
-    if (entry.kind !== EntryKind.Configuration) continue
-    configuration = ConfigurationCodec.decode(entry.data)
-    configurationIndex = entry.index
-  }
-  return { index: last.index, term: last.term, configuration, configurationIndex, group }
 }

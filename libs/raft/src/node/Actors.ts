@@ -105,7 +105,11 @@ const compact = (member: NodeContext, options: Options) =>
     mailbox: member.mailbox,
     trailingEntries: options.trailingEntries ?? Limits.trailingEntries,
     compactAfterBytes: options.compactAfterBytes ?? Limits.compactAfterBytes,
-    pinnedIndex: (hasRoom) => Math.min(member.receiver.pinnedIndex(), hasRoom ? LogPins.pinnedIndex(member) : Infinity),
+    pinnedIndex: (hasRoom) =>
+      Math.min(
+        member.receiver.pinnedIndex(),
+        hasRoom ? Math.min(LogPins.pinnedIndex(member), options.pinnedIndex?.() ?? Infinity) : Infinity
+      ),
     appendedBytes: () => member.appendedBytes,
     onFailure: member.damagedState.report,
     onCompact: (index) => {

@@ -46,6 +46,12 @@ export const make = Effect.fnUntraced(function*(options: Options) {
     id: options.id,
     ...Calls.make(member, () => failure),
     status: Effect.sync(() => statusOf(member, Monotonic.millis(member.clock))),
+    snapshots: {
+      open: member.applier.pause(Effect.map(member.stateMachine.snapshot, (reader) => {
+        const { index, term } = member.applier.head()
+        return { index, term, reader }
+      }))
+    },
     gauges: Effect.sync(() => Gauges.of(member)),
     leader,
     events: member.events.stream,

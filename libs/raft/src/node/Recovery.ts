@@ -177,7 +177,10 @@ export const decodeHead = (bytes: Uint8Array): Effect.Effect<MetaCodec.Head, Sta
   decoded("raft head", MetaCodec.isKnown(bytes), () => MetaCodec.decodeHead(bytes))
 
 /** The client sessions that belong to the state. */
-const readSessions = ({ records }: RecoveredMeta, { group }: MetaCodec.Head) =>
+export const readSessions = (
+  { records }: RecoveredMeta,
+  { group }: MetaCodec.Head
+): Effect.Effect<Sessions, StateMachineError> =>
   decoded(
     "table of client sessions",
     records.every(([, value]) => SessionCodec.isKnown(value)),

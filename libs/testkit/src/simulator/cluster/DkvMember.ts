@@ -33,6 +33,8 @@ export interface Surroundings {
   /** The current name and peer address of every member, as an operator would configure them. */
   readonly list: () => ReadonlyArray<{ readonly name: string; readonly peerAddress: string }>
   readonly say: (line: string) => void
+  /** Where the members keep a continuous backup, if they do. */
+  readonly archive?: Parts.Parts<never, never>["archive"]
 }
 
 type DkvOptions = Pick<
@@ -113,7 +115,8 @@ export class DkvMember {
       const layer = Dkv.layer(
         {
           name: this.name,
-          version: "simulated",
+          // Each upgrade takes a base.
+          version: this.around.archive === undefined ? "simulated" : `simulated ${this.prng.pick([1, 2, 3])}`,
           initialCluster: this.around.list(),
           peerAddress: this.peerAddress,
           clientAddress: this.address,
@@ -274,6 +277,7 @@ export class DkvMember {
         ),
       state: this.watchedState(state),
       snapshots: MemorySnapshot.layer,
+      archive: this.around.archive,
       mend: (entries) =>
         LogRepair.repair(logOptions, {
           applied: Effect.scoped(Effect.provide(Offline.durablyApplied, Layer.fresh(state))),

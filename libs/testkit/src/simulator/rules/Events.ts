@@ -25,7 +25,9 @@ export const names = [
   "runs of members that repair themselves",
   "members that waited without data",
   "members fenced",
-  "members rebuilt by themselves"
+  "members rebuilt by themselves",
+  "failed requests to a bucket",
+  "bases of backups"
 ] as const
 export type Event = (typeof names)[number]
 

@@ -43,6 +43,9 @@ export const names = [
   "an alarm stops puts until it is disarmed",
   "a membership call returns by its deadline",
   "a refused proposal never takes effect",
+  // continuous backups
+  "a backup catches up",
+  "a restore equals the history at a committed index",
   // clients
   "a call ends by its deadline",
   "without faults every call succeeds",

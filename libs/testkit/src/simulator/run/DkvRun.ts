@@ -5,8 +5,15 @@
  *
  * Only damage that a cluster promises to survive is injected: one log, state or disk at a time, and only when all
  * members are back.
+ *
+ * Every second one of these runs has a continuous backup (`BackupChecks`).
  */
+import { Archive } from "@dkv/member"
 import { Configuration } from "@dkv/raft"
+import { Client } from "@dkv/client"
+import { Cause, Context, Effect, type Exit } from "effect"
+import { SimBucket } from "../devices/SimBucket.ts"
+import * as BackupChecks from "./BackupChecks.ts"
 import type { RaftNode } from "@dkv/raft"
 import { DkvMember } from "../cluster/DkvMember.ts"
 import type { Surroundings } from "../cluster/DkvMember.ts"
@@ -37,6 +44,12 @@ const recoverMillis = 180_000
 /** Mean time that a member is down or cut off. */
 const downMeanMillis = 1000
 
+/** A backup keeps this much, so its old objects are removed during the run. */
+const windowMillis = 30_000
+
+/** The time that a backup has to catch up. */
+const backupMillis = 30_000
+
 /** The interval of the checks. */
 const lookMillis = 100
 
@@ -45,6 +58,8 @@ class DkvCluster implements Served, Surroundings {
   readonly sockets: SimSockets
   readonly watch = new Watch()
   readonly members: ReadonlyArray<DkvMember>
+  readonly bucket: SimBucket | undefined
+  readonly archive: Archive.Archive | undefined
   readonly hits = new Map<Kind, number>()
   clients: ReadonlyArray<SimClient> = []
   private readonly prng: Prng
@@ -57,6 +72,8 @@ class DkvCluster implements Served, Surroundings {
     this.trace = trace
     this.prng = this.world.prng.fork()
     this.sockets = new SimSockets(this.world, options.sockets)
+    this.bucket = seed % (2 * share) === 0 ? new SimBucket(this.world, this.watch.events) : undefined
+    this.archive = this.bucket && Archive.make(this.bucket.faulty, { windowMillis })
     this.members = Array.from({ length: options.members }, (_, at) => new DkvMember(this, at + 1, options))
     this.watch.events.add("runs of members that repair themselves")
     this.look()
@@ -75,6 +92,7 @@ class DkvCluster implements Served, Surroundings {
   heal(): void {
     this.isOver = true
     this.sockets.healAll()
+    if (this.bucket !== undefined) this.bucket.isHealed = true
     for (const member of this.members) member.boot()
   }
 
@@ -279,5 +297,20 @@ const live = (cluster: DkvCluster, options: Options.Options, load: Workload): st
   const asked = advance(() => unanswered !== undefined)
   if (asked !== undefined) return asked
   if (unanswered!.length > 0) return `liveness: without any fault, ${unanswered!.join(" ")} did not serve`
-  return within(() => cluster.hasConverged, () => "not all members have applied all entries")
+  const converged = within(() => cluster.hasConverged, () => "not all members have applied all entries")
+  if (converged !== undefined || cluster.bucket === undefined) return converged
+  const { machine, services } = cluster.members[0]!
+  const checks = Effect.flatMap(
+    Context.get(services!, Client.Client).getMany(["any"]),
+    ({ revision }) => Effect.delay(BackupChecks.run(Archive.make(cluster.bucket!.sound), watch, revision), backupMillis)
+  )
+  let checked: Exit.Exit<void, unknown> | undefined
+  machine!.fork(checks).addObserver((exit) => checked = exit)
+  const broken = advance(() => checked !== undefined)
+  watch.rules.check(
+    "a restore equals the history at a committed index",
+    checked?._tag !== "Failure",
+    () => Cause.pretty((checked as Exit.Failure<void, unknown>).cause)
+  )
+  return broken ?? watch.rules.violation
 }

@@ -1,0 +1,36 @@
+/** Makes the first member of a new cluster from a history, for an operator. It only reads the bucket. */
+import { Effect } from "effect"
+import * as Restore from "../backup/Restore.ts"
+import type { Options } from "../identity/MemberIdentity.ts"
+import type { Parts } from "../Parts.ts"
+import type { MemberRecord } from "../identity/MemberRecord.ts"
+import type { Archive, Failure } from "./Archive.ts"
+import * as Replay from "./Replay.ts"
+
+export interface Restored extends Pick<Replay.Reached, "at" | "revision"> {
+  readonly clusterId: string
+}
+
+export const run = Effect.fnUntraced(function*<E, R>(
+  parts: Pick<Parts<E, R>, "log" | "state">,
+  options: Options,
+  archive: Archive,
+  target: Replay.Target
+): Effect.fn.Return<Restored, E | Failure | Restore.RestoreError | Restore.Errors, R | MemberRecord> {
+  const end = yield* Replay.endFor(archive, target)
+  const isWhole = (target.at ?? target.revision) === undefined
+  let reached!: Replay.Reached
+  const clusterId = yield* Restore.makeMember<E, R, Failure | Restore.Errors, never>(
+    parts,
+    options,
+    (member) =>
+      Effect.map(Replay.run(archive, end, target, member), (found) => {
+        const { folder, history, index, spans, term } = reached = found
+        return {
+          digest: `${history}-${term}-${index}`,
+          continues: { history, folder, spans, index, term, ...isWhole && { end: end.number } }
+        }
+      })
+  )
+  return { clusterId, at: reached.at, revision: reached.revision }
+})

@@ -1,0 +1,189 @@
+/**
+ * What a member with a bucket does before it serves. One without data restores the history. One that was restored takes the bucket
+ * over. Any other makes sure that no cluster has replaced its own.
+ */
+import { MemberStopped } from "@dkv/raft"
+import { Clock, DateTime, Deferred, Effect, Option } from "effect"
+import * as Restore from "../backup/Restore.ts"
+import type { DkvError } from "../DkvError.ts"
+import * as MemberId from "../identity/MemberId.ts"
+import type { MemberIdentity } from "../identity/MemberIdentity.ts"
+import type { Continued } from "../identity/MemberRecord.ts"
+import * as Bootstrap from "../membership/Bootstrap.ts"
+import type { Parts } from "../Parts.ts"
+import * as Archive from "./Archive.ts"
+import * as Bases from "./Bases.ts"
+import { BucketError } from "./Bucket.ts"
+import * as Limits from "./Limits.ts"
+import * as Records from "./Records.ts"
+import * as Replay from "./Replay.ts"
+import * as Verdict from "./Verdict.ts"
+
+type Data<E, R> = Pick<Parts<E, R>, "archive" | "log" | "state" | "setAside">
+
+/** Call this before the data is opened, and before the member looks for its cluster. */
+export const settle = Effect.fnUntraced(function*<E, R>(
+  self: MemberIdentity,
+  parts: Data<E, R>
+): Effect.fn.Return<void, E | DkvError, R> {
+  yield* discardPartial(self, parts)
+  const { archive } = parts
+  const { initialCluster, initialClusterState, joins } = self.options
+  const { clusterId, continues, formerClusters } = self.record()
+  if (archive === undefined) return
+  if (Option.isNone(clusterId)) {
+    const isAlone = initialCluster.length === 1 && initialClusterState === "new" && joins !== true
+    return isAlone ? yield* until(self, archive, () => restore(self, parts, archive)) : undefined
+  }
+  if (continues?.cluster === clusterId.value) {
+    return yield* until(self, archive, () => takeOver(self, archive, continues))
+  }
+  const found = Effect.andThen(Archive.checkServer(archive), Records.end(archive))
+  // The running member reports a bucket that it cannot reach or read.
+  const end = Option.getOrUndefined(yield* Effect.option(Effect.timeout(found, Limits.startMillis)))
+  const verdict = end && Verdict.ofCluster(archive.bucket.url, end, { cluster: clusterId.value, formerClusters })
+  if (verdict?._tag === "Replaced" || verdict?._tag === "Other") return yield* stopped(verdict.reason)
+})
+
+/** Why the members must not found a new cluster, if there is a reason. */
+export const whyNotFound = (archive: Archive.Archive | undefined): Effect.Effect<string | undefined> =>
+  archive === undefined ? Effect.undefined : Effect.match(Records.newest(archive), {
+    onFailure: (error) => unreachable(archive, error),
+    onSuccess: (found) =>
+      found && `no member has data, but ${archive.bucket.url} has a backup, so no empty cluster is founded. ` +
+        `Stop this member, run dkv restore ${archive.bucket.url} with its flags, and start it again`
+  })
+
+/** Repeats an attempt while it returns a reason to wait. */
+const until = Effect.fnUntraced(function*<E, R>(
+  self: MemberIdentity,
+  archive: Archive.Archive,
+  attempt: () => Effect.Effect<string | undefined, E | Archive.Failure, R>
+): Effect.fn.Return<void, E | MemberStopped, R> {
+  const report = Bootstrap.reporter(Effect.logWarning)
+  while (true) {
+    const result = yield* Effect.result(Effect.andThen(Archive.checkServer(archive), attempt))
+    if (result._tag === "Failure" && result.failure instanceof Archive.ArchiveError) {
+      return yield* stopped(result.failure.message)
+    }
+    if (result._tag === "Failure" && !(result.failure instanceof BucketError)) {
+      return yield* Effect.fail(result.failure as E)
+    }
+    const reason = result._tag === "Success" ? result.success : unreachable(archive, result.failure as BucketError)
+    if (reason === undefined) return
+    self.setWaiting(reason)
+    yield* Effect.andThen(report(reason), Effect.sleep(Limits.lookMillis))
+  }
+})
+
+/** The member belongs to the new cluster only once that has the bucket. So of two that restore at once, one serves. */
+const restore = Effect.fnUntraced(function*<E, R>(self: MemberIdentity, parts: Data<E, R>, archive: Archive.Archive) {
+  const { url } = archive.bucket
+  yield* discardPartial(self, parts)
+  const end = yield* Records.end(archive)
+  if (end === undefined) return undefined
+  const reason = Verdict.whyNotSilent(url, end)
+  if (reason !== undefined) return `the data directory is empty, and waits for a restore: ${reason}`
+  self.setWaiting(`it restores its data from ${url}`)
+  yield* Effect.logInfo(`the data directory is empty, so it is restored from ${url}`)
+  const cluster = yield* MemberId.make
+  const record = {
+    ...yield* self.update((before) => ({ ...before, isRestoring: true })),
+    clusterId: Option.some(cluster)
+  }
+  const reached = yield* Restore.writeData<E, R, Replay.Reached, Archive.Failure | Restore.Errors, never>(
+    parts,
+    self.options,
+    record,
+    { isHeld: false },
+    (member) => Replay.run(archive, end, {}, member)
+  )
+  const own = yield* append(self, archive, end, { ...reached, cluster })
+  if (!own) return `another process has written to ${url} during the restore`
+  yield* Deferred.succeed(
+    self.initialised,
+    yield* self.update(({ isRestoring: _, ...rest }) => ({ ...rest, clusterId: record.clusterId, hasLog: true }))
+  )
+  yield* Effect.logWarning(
+    `the store was restored from ${url}. Its last write is of ${
+      DateTime.formatIso(DateTime.makeUnsafe(reached.at))
+    }, and later ones are lost`
+  )
+  return undefined
+})
+
+/** For the data of `dkv restore`. */
+const takeOver = Effect.fnUntraced(function*(self: MemberIdentity, archive: Archive.Archive, continues: Continued) {
+  const { url } = archive.bucket
+  const end = yield* Records.end(archive)
+  if (end !== undefined && end.head.cluster !== continues.cluster) {
+    const refusal = end.head.history !== continues.history
+      ? "has the backup of another store"
+      : !end.bases.some(({ folder }) => folder === continues.folder)
+      ? "no longer has the base of this restore"
+      : undefined
+    if (refusal !== undefined) return yield* stopped(`${url} ${refusal}. ${again}`)
+    const reason = Verdict.whyNotSilent(url, end)
+    if (reason !== undefined) return reason
+    if (end.number !== (continues.end ?? end.number)) {
+      return yield* stopped(`${url} has been written since this restore, and those writes would be lost. ${again}`)
+    }
+    if (!(yield* append(self, archive, end, continues))) return `another process has just written to ${url}`
+  }
+  yield* self.update(({ continues: _, ...rest }) => rest)
+  return undefined
+})
+
+const again =
+  "Restore again into an empty data directory. To keep this data as a copy, start it without DKV_BACKUP_URL, or with another URL"
+
+/**
+ * Appends the first record of a restored cluster. Its base is that of the restore, with the records that it has applied. So its writes
+ * are safe at once, and not only after an upload of the whole store. Returns false if another record was first.
+ */
+const append = Effect.fnUntraced(function*(
+  self: MemberIdentity,
+  archive: Archive.Archive,
+  { bases, head: previous, number: last }: Records.End,
+  { cluster, folder, index, spans, term }: Continued
+) {
+  const number = last + 1
+  const at = Math.max(yield* Clock.currentTimeMillis, previous.at)
+  const base = {
+    ...bases.find((one) => one.folder === folder)!,
+    at,
+    revision: previous.revision + 1,
+    earlier: spans,
+    from: number
+  }
+  const head: Records.Head = {
+    ...previous,
+    cluster,
+    former: Records.formerOf(previous, cluster),
+    writer: "",
+    member: self.options.name,
+    term: 0,
+    at,
+    last: { index, term },
+    revision: base.revision,
+    marks: [],
+    catalogue: number,
+    bases: [...bases, base],
+    isRestored: true
+  }
+  // An attempt without an answer may have written it.
+  return (yield* Bases.patiently(Records.append(archive, { number, head, entries: [] }))) ||
+    (yield* Bases.patiently(Records.read(archive, number))).head.cluster === cluster
+})
+
+/** A restore that has not ended leaves data that no cluster has used. */
+const discardPartial = Effect.fnUntraced(function*<E, R>(self: MemberIdentity, parts: Data<E, R>) {
+  if (self.record().isRestoring !== true) return
+  yield* parts.setAside(self.record().memberId)
+  yield* self.update(({ isRestoring: _, ...rest }) => rest)
+})
+
+const unreachable = ({ bucket }: Archive.Archive, { message }: Archive.Failure): string =>
+  `it waits until it can use ${bucket.url}, which may have the data of this store: ${message}`
+
+const stopped = (message: string): MemberStopped => new MemberStopped({ message })

@@ -1,0 +1,235 @@
+/** Appends to the history while its member leads in one term. After a failure, it reads the end again. */
+import { Command, type KvReader } from "@dkv/kv"
+import {
+  type Entry,
+  EntryKind,
+  type LogStore,
+  MemberStopped,
+  type RaftError,
+  type RaftNode,
+  type StateMachine
+} from "@dkv/raft"
+import { Clock, Effect, Exit, Fiber, Scope } from "effect"
+import * as MemberId from "../identity/MemberId.ts"
+import * as Archive from "./Archive.ts"
+import * as Bases from "./Bases.ts"
+import * as Limits from "./Limits.ts"
+import type { Marks } from "./Marks.ts"
+import * as Records from "./Records.ts"
+import * as Verdict from "./Verdict.ts"
+
+export interface Member extends Verdict.Cluster {
+  readonly archive: Archive.Archive
+  readonly node: RaftNode.RaftNode["Service"]
+  readonly log: LogStore.LogStore["Service"]
+  readonly reader: KvReader["Service"]
+  readonly name: string
+  readonly version: string
+  readonly marks: Marks
+  /** A base reads the whole state, so it may find damage. */
+  readonly onStateError: (error: StateMachine.StateMachineError) => Effect.Effect<unknown>
+}
+
+export type Failure =
+  | Archive.Failure
+  | RaftError
+  | LogStore.LogStoreError
+  | StateMachine.StateMachineError
+  | MemberStopped
+
+/** A base whose parts are on their way. */
+interface Upload {
+  readonly folder: string
+  readonly position: Records.Position
+  readonly fiber: Fiber.Fiber<Records.Base, Failure>
+}
+
+/** `current`: the bucket has all that was applied when the round began. `more`: the next round should follow at once. */
+export type Progress = "current" | "more" | "waiting"
+
+/** Mutable. */
+export class Writer {
+  readonly term: number
+  private readonly member: Member
+  private readonly id: string
+  private readonly scope: Scope.Scope
+  private end: Records.End | undefined
+  /** When it has read the end. */
+  private checkedAt = -Infinity
+  /** Its entries cannot follow the end, so its next record needs a base. */
+  private isCutOff = true
+  private upload: Upload | undefined
+  private baseFailedAt = -Infinity
+  private pruning: Fiber.Fiber<void> | undefined
+
+  /** `id` is random. Uploads and removals run in the scope. */
+  constructor(member: Member, term: number, id: string, scope: Scope.Scope) {
+    this.member = member
+    this.term = term
+    this.id = id
+    this.scope = scope
+  }
+
+  /** The log has to keep the entries after this index. Undefined if that is not known yet. */
+  get pinnedIndex(): number | undefined {
+    return this.isCutOff ? this.upload?.position.index : this.end!.head.last.index
+  }
+
+  round(): Effect.Effect<Progress, Failure> {
+    return Effect.onError(Effect.gen(() => this.advance()), () => Effect.sync(() => this.checkedAt = -Infinity))
+  }
+
+  private *advance(): Effect.fn.Return<Progress, Failure> {
+    const { archive, cluster, marks, node, reader } = this.member
+    if (Math.abs((yield* Clock.currentTimeMillis) - this.checkedAt) >= Limits.checkMillis) yield* this.findEnd()
+    const { appliedIndex, level = 1, previousIndex } = yield* node.status
+    const revision = yield* reader.revision
+    const at = yield* Clock.currentTimeMillis
+    marks.add(at, appliedIndex)
+    this.isCutOff ||= this.end!.head.last.index < previousIndex
+    const base = yield* Effect.catchIf(Effect.gen(() => this.nextBase(at)), () => !this.isCutOff, (error) => {
+      this.baseFailedAt = at
+      const text = `a new base for ${archive.bucket.url} has failed, and is tried again in a minute: ${error.message}`
+      return Effect.as(Effect.logWarning(text), undefined)
+    })
+    const { end, isCutOff, upload } = this
+    const cutOffAt = isCutOff && base !== undefined ? upload!.position : undefined
+    // A writer that falls silent would be replaced. But only its own history needs its heartbeat.
+    if (isCutOff && base === undefined && end?.head.cluster !== cluster) return "waiting"
+    const entries = isCutOff ? [] : yield* this.entriesAfter(end!.head.last.index)
+    const last = cutOffAt ?? (entries.length > 0 ? Records.positionOf(entries.at(-1)!) : end!.head.last)
+    const progress = isCutOff && base === undefined ? "waiting" : last.index < appliedIndex ? "more" : "current"
+    const isDue = end === undefined || end.head.writer !== this.id ||
+      Math.abs(at - end.head.at) >= Limits.heartbeatMillis
+    if (!isDue && base === undefined && progress !== "more" && entries.every(isTick)) return progress
+    const number = (end?.number ?? 0) + 1
+    const bases = base && Bases.kept([...end?.bases ?? [], base], at - archive.windowMillis)
+    const weight = entries.reduce((sum, { bytes }) => sum + bytes, Limits.recordWeight)
+    const head: Records.Head = {
+      history: end?.head.history ?? cluster,
+      cluster,
+      former: Records.formerOf(end?.head, cluster),
+      writer: this.id,
+      member: this.member.name,
+      term: this.term,
+      level,
+      at,
+      last,
+      revision,
+      marks: entries.length > 0 ? marks.upTo(last.index) : [],
+      weight: bases === undefined ? end!.head.weight + weight : weight,
+      catalogue: bases === undefined ? end!.head.catalogue : number,
+      ...bases && { bases }
+    }
+    if (!(yield* Records.append(archive, { number, head, entries }))) {
+      this.checkedAt = -Infinity
+      return "more"
+    }
+    this.end = { number, head, bases: bases ?? end!.bases, ageMillis: 0 }
+    if (bases !== undefined) yield* this.onNewBase(bases, number)
+    return progress
+  }
+
+  private *findEnd(): Effect.fn.Return<void, Failure> {
+    const { archive, log, node } = this.member
+    const known = this.end
+    const end = yield* Effect.catchTag(Records.end(archive), "ArchiveError", (error) => this.withoutBases(error))
+    yield* node.readBarrier()
+    const { appliedIndex, previousIndex, role, term } = yield* node.status
+    if (role !== "Leader" || term !== this.term) return yield* new Archive.ArchiveError({ message: "its term is over" })
+    const index = end?.head.last.index ?? 0
+    const [own] = index > previousIndex && index <= appliedIndex ? yield* log.read(index, index, Infinity) : []
+    const leader = { ...this.member, writer: this.id, term, appliedIndex, entry: own && Records.positionOf(own) }
+    const verdict = end === undefined ? { _tag: "Anew" } as const : Verdict.ofLeader(archive.bucket.url, end, leader)
+    if (verdict._tag === "Replaced") return yield* new MemberStopped({ message: verdict.reason })
+    if ("reason" in verdict) return yield* new Archive.ArchiveError({ message: verdict.reason })
+    // Another writer may have removed the parts of its base. And an append without an answer may have named that.
+    const isOfOther = end?.number !== known?.number && end?.head.writer !== this.id
+    if (this.upload !== undefined && (isOfOther || end?.bases.at(-1)?.folder === this.upload.folder)) {
+      yield* Fiber.interrupt(this.upload.fiber)
+      this.upload = undefined
+    }
+    this.end = end
+    this.isCutOff = verdict._tag === "Anew" || end?.bases.length === 0
+    this.checkedAt = yield* Clock.currentTimeMillis
+  }
+
+  /** The bucket has lost objects. If the newest record is still that of this writer, a new base makes the backup whole again. */
+  private withoutBases(error: Archive.ArchiveError): Effect.Effect<Records.End, Archive.Failure> {
+    const { end } = this
+    return Effect.flatMap(
+      Records.newest(this.member.archive),
+      (newest) =>
+        end?.head.writer !== this.id || newest?.number !== end.number
+          ? Effect.fail(error)
+          : Effect.as(Effect.logError(`${error.message}, so the backup begins again`), { ...end, bases: [] })
+    )
+  }
+
+  private *entriesAfter(index: number): Effect.fn.Return<ReadonlyArray<Entry.Entry>, Failure> {
+    const { log, marks } = this.member
+    marks.dropUpTo(index)
+    const last = marks.lastForRecord
+    const all: Array<Entry.Entry> = []
+    for (let left = Limits.objectBytes; last !== undefined && index + all.length < last && left > 0;) {
+      for (const entry of yield* log.read(index + all.length + 1, last, left)) {
+        all.push(entry)
+        left -= entry.bytes + entryBytes
+      }
+    }
+    return all
+  }
+
+  /** Begins a base if one is due. Returns it once its parts are uploaded. */
+  private *nextBase(at: number): Effect.fn.Return<Records.Base | undefined, Failure> {
+    const { cluster, version } = this.member
+    const isBusy = this.upload !== undefined || (this.pruning !== undefined && this.pruning.pollUnsafe() === undefined)
+    const mayRetry = Math.abs(at - this.baseFailedAt) >= Limits.baseRetryMillis
+    if (!isBusy && (this.isCutOff || (mayRetry && Bases.isDue(this.end!, { at, cluster, version })))) {
+      yield* this.beginBase()
+    }
+    const uploaded = this.upload?.fiber.pollUnsafe()
+    if (uploaded?._tag === "Failure") this.upload = undefined
+    return uploaded && (yield* uploaded)
+  }
+
+  private *beginBase(): Effect.fn.Return<void, Failure> {
+    const { archive, cluster, node, onStateError, reader, version } = this.member
+    const from = (this.end?.number ?? 0) + 1
+    const folder = Bases.folderOf(from, yield* MemberId.make)
+    const scope = yield* Scope.fork(this.scope)
+    const { index, reader: snapshot, term } = yield* Effect.onError(
+      Effect.tapError(Scope.provide(node.snapshots!.open, scope), onStateError),
+      () => Scope.close(scope, Exit.void)
+    )
+    const since = { revision: yield* reader.revision, at: yield* Clock.currentTimeMillis }
+    const fiber = yield* Bases.upload(archive, folder, snapshot).pipe(
+      Effect.tapErrorTag("StateMachineError", onStateError),
+      Effect.map((size) => ({ ...size, ...since, folder, cluster, version, earlier: [], from })),
+      Effect.ensuring(Scope.close(scope, Exit.void)),
+      Effect.forkIn(this.scope)
+    )
+    this.upload = { folder, position: { index, term }, fiber }
+    // A small base then needs no further round.
+    yield* Effect.timeoutOption(Fiber.await(fiber), this.isCutOff ? Limits.roundMillis : 0)
+  }
+
+  private *onNewBase(bases: ReadonlyArray<Records.Base>, number: number): Effect.fn.Return<void> {
+    const { archive, archive: { bucket: { url } } } = this.member
+    this.isCutOff = false
+    this.upload = undefined
+    yield* Effect.logInfo(`the backup in ${url} has a new base, at revision ${bases.at(-1)!.revision}`)
+    const prune = Effect.catch(
+      Bases.prune(archive, bases, number),
+      ({ message }) => Effect.logWarning(`old objects of ${url} stay until its next base: ${message}`)
+    )
+    this.pruning = yield* Effect.forkIn(prune, this.scope)
+  }
+}
+
+/** What an entry takes in a record, beside its payload. */
+const entryBytes = 21
+
+/** An idle store with leases makes these. A restore without the last ones only gives the leases some more time. */
+const isTick = ({ data, kind }: Entry.Entry): boolean =>
+  kind === EntryKind.Command && (data[0] === Command.tag.clock || data[0] === Command.tag.checkpoint)
