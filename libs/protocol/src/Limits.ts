@@ -152,3 +152,9 @@ export const behindEntries = 20_000
 
 /** A backup counts as overdue this long after two intervals without a success. A large backup takes minutes. */
 export const backupLateMillis: number = 10 * 60_000
+
+/** A continuous backup counts as behind above this lag. */
+export const backupLagMillisMax = 60_000
+
+/** The same while its uploads fail. A single failure is usual, and is followed by another attempt. */
+export const failingBackupLagMillisMax = 15_000

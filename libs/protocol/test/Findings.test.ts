@@ -196,6 +196,14 @@ describe("members that are missing", () => {
 })
 
 describe("what members report of themselves", () => {
+  it("a member with data that lacks the URL of the continuous backup is a finding", () => {
+    const on = { continuousBackup: { url: "s3://b" } }
+    const withThird = (fields: Fields) => report(three, leader(undefined, on), follower("b", on), follower("c", fields))
+    assert.isEmpty(withThird(on).findings)
+    assert.isEmpty(withThird({ role: "Witness" }).findings)
+    assert.deepStrictEqual(kinds(withThird({})), ["BackupUrlsDiffer"])
+  })
+
   const day = 86_400_000
   const certificate = (leftMillis: number, endsSoon: boolean, use = "peer_ca"): Fields => ({
     certificates: [{ use, endsAt: "2030-01-02T03:04:05.000Z", leftMillis, endsSoon }]
@@ -227,6 +235,18 @@ describe("what members report of themselves", () => {
     ["DataDiffers a b", { differing: [] }, { differing: ["a", "b"] }, /a and b differs/],
     ["AlarmRaised", {}, { alarms: [{ kind: "Corrupt", member: "0000000000000000" }] }, /Corrupt is raised/],
     ["Damaged a", {}, { fenced: Option.some("a bad row") }, /a bad row/],
+    [
+      "ContinuousBackupBehind a",
+      { continuousBackup: { url: "s3://b", lagMillis: 60_000 } },
+      { continuousBackup: { url: "s3://b", lagMillis: 60_001 } },
+      /s3:..b is 60 s behind/
+    ],
+    [
+      "ContinuousBackupBehind a",
+      { continuousBackup: { url: "s3://b", lagMillis: 15_000, failure: "no answer" } },
+      { continuousBackup: { url: "s3://b", lagMillis: 15_001, failure: "no answer" } },
+      /15 s behind.* fails: no answer/
+    ],
     [
       "BackupFailing a",
       { backups: { intervalMillis: day, failures: 0 } },

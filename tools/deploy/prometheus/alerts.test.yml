@@ -27,6 +27,7 @@ tests:
       - { series: 'process_max_fds{job="dkv", instance="db1"}', values: 1024x70 }
       - { series: 'dkv_certificate_end_timestamp_seconds{job="dkv", instance="db1", use="peer"}', values: 2000000x70 }
       - { series: 'dkv_backup_last_success_timestamp_seconds{job="dkv", instance="db1"}', values: 0+60x70 }
+      - { series: 'dkv_backup_lag_seconds{job="dkv", instance="db1"}', values: 1x9 70 1x60 }
       - { series: 'dkv_backup_interval_seconds{job="dkv", instance="db1"}', values: 600x70 }
       - { series: 'dkv_backup_consecutive_failures{job="dkv", instance="db1"}', values: 0x9 1 0x60 }
       - { series: 'dkv_logins_refused_total{job="dkv", instance="db1"}', values: 0+1x70 }
@@ -267,6 +268,20 @@ tests:
             exp_annotations:
               summary: The peer certificate of db1 ends in less than 14 days.
               runbook_url: docs/alerts.md#dkvcertificateendssoon
+
+  - name: DkvBackupBehind fires
+    interval: 1m
+    input_series:
+      - { series: 'dkv_backup_lag_seconds{job="dkv", instance="db1"}', values: 0+60x10 }
+      - { series: 'dkv_backup_lag_seconds{job="dkv", instance="db2"}', values: 0x10 }
+    alert_rule_test:
+      - alertname: DkvBackupBehind
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { job: dkv, severity: critical }
+            exp_annotations:
+              summary: The continuous backup is more than a minute behind.
+              runbook_url: docs/alerts.md#dkvbackupbehind
 
   - name: DkvBackupFails fires
     interval: 1m

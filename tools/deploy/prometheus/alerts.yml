@@ -142,6 +142,14 @@ groups:
           summary: "The {{ $labels.use }} certificate of {{ $labels.instance }} ends in less than 14 days."
           runbook_url: docs/alerts.md#dkvcertificateendssoon
 
+      - alert: DkvBackupBehind
+        expr: max by (job) (dkv_backup_lag_seconds{job=~".*dkv.*"}) > 60
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "The continuous backup is more than a minute behind."
+          runbook_url: docs/alerts.md#dkvbackupbehind
+
       - alert: DkvBackupFails
         expr: dkv_backup_consecutive_failures{job=~".*dkv.*"} > 0
         for: 30m

@@ -41,7 +41,8 @@ const head = [
   "size",
   "version",
   "active voters",
-  "disk"
+  "disk",
+  "backup lag"
 ]
 
 export const of = (replies: ReadonlyArray<Reply>, { findings, members }: Report): StatusAnswer => {
@@ -105,6 +106,10 @@ const spaceOf = ({ spaceBytes, spaceBytesMax = 0 }: Admin.StatusView): string =>
 
 const sizeOf = (bytes: number | undefined): string => bytes === undefined ? "" : Phrases.size(bytes)
 
+/** Empty unless it leads a cluster with a continuous backup. */
+const backupLagOf = ({ continuousBackup }: Admin.StatusView): string =>
+  continuousBackup?.lagMillis === undefined ? "" : Phrases.time(continuousBackup.lagMillis)
+
 const cellsOf = ({ endpoint, state, status }: Row, activeVoters: string): ReadonlyArray<string> => {
   const behind = String(state?.behindEntries ?? "")
   if ("error" in status) {
@@ -135,7 +140,8 @@ const cellsOf = ({ endpoint, state, status }: Row, activeVoters: string): Readon
     sizeOf(status.spaceBytes),
     status.version,
     state === undefined ? "" : activeVoters,
-    sizeOf(status.diskBytes)
+    sizeOf(status.diskBytes),
+    backupLagOf(status)
   ]
 }
 
@@ -186,6 +192,7 @@ const jsonOf = ({ endpoint, state, status }: Row) =>
       diskFreeBytes: status.diskFreeBytes ?? null,
       certificates: status.certificates ?? [],
       backups: status.backups ?? null,
+      continuousBackup: status.continuousBackup ?? null,
       ...stateJsonOf(state)
     }
 
@@ -207,7 +214,8 @@ const lineOf = ({ endpoint, state, status }: Row): string => {
       ...state?.behindEntries === undefined ? [] : [`behind ${state.behindEntries}`],
       ...sizeOf(status.spaceBytes) === "" ? [] : [`size ${sizeOf(status.spaceBytes)}`],
       `version ${status.version}`,
-      ...status.diskBytes === undefined ? [] : [`disk ${sizeOf(status.diskBytes)}`]
+      ...status.diskBytes === undefined ? [] : [`disk ${sizeOf(status.diskBytes)}`],
+      ...backupLagOf(status) === "" ? [] : [`backup lag ${backupLagOf(status)}`]
     ]
   return columns.join("\t")
 }

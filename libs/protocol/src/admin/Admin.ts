@@ -139,6 +139,14 @@ export class StatusView extends Schema.Class<StatusView>("dkv/StatusView")({
   /** Backups at intervals, if they are on: the failures since the last success, and the time since then. */
   backups: Schema.optionalKey(
     Schema.Struct({ intervalMillis: Schema.Int, failures: Schema.Int, ageMillis: Schema.optionalKey(Schema.Int) })
+  ),
+  /** The continuous backup, if it is on. The leader has for how long it may have lacked writes, and why its last attempt has failed. */
+  continuousBackup: Schema.optionalKey(
+    Schema.Struct({
+      url: Schema.String,
+      lagMillis: Schema.optionalKey(Schema.Int),
+      failure: Schema.optionalKey(Schema.String)
+    })
   )
 }) {}
 

@@ -33,6 +33,8 @@ const severities = {
   SlowDisk: "warning",
   CertificateEndsSoon: "warning",
   AuthorityEnded: "warning",
+  ContinuousBackupBehind: "warning",
+  BackupUrlsDiffer: "warning",
   BackupFailing: "warning",
   BackupOverdue: "warning",
   LevelHeldBack: "warning",
@@ -73,9 +75,9 @@ export const of = (list: MemberListView | { readonly error: string }, answers: A
     ...ofList(list),
     ...ofMajority(members, statuses),
     ...members.flatMap((state) => ofMember(state, members, statuses)),
-    ...[ofState, ofDisk, ofCertificates, ofBackups].flatMap((find) => statuses.flatMap(find)),
+    ...[ofState, ofDisk, ofCertificates, ofBackups, ofBackupLag].flatMap((find) => statuses.flatMap(find)),
     ...ofAlarms(members, statuses),
-    ...[ofSpace, ofLevel, ofVersions].flatMap((find) => find(statuses))
+    ...[ofSpace, ofBackupUrls, ofLevel, ofVersions].flatMap((find) => find(statuses))
   ]
   return { members, findings: findings.sort((left, right) => order.indexOf(left.kind) - order.indexOf(right.kind)) }
 }
@@ -322,6 +324,44 @@ const ofBackups = ({ backups, name }: StatusView): Findings => {
     [name],
     `The backup of ${name} is overdue. ${last}`,
     "Unless the member has just started, check that its backup directory answers."
+  )
+}
+
+const ofBackupLag = ({ continuousBackup, name }: StatusView): Findings => {
+  if (continuousBackup === undefined) return []
+  const { failure, lagMillis = 0, url } = continuousBackup
+  if (lagMillis <= (failure === undefined ? Limits.backupLagMillisMax : Limits.failingBackupLagMillisMax)) return []
+  const behind = `The backup in ${url} is ${
+    Phrases.time(lagMillis)
+  } behind, so a restore would lack the writes of that time.`
+  return failure === undefined
+    ? found(
+      "ContinuousBackupBehind",
+      [name],
+      behind,
+      "Unless it uploads its first base, check the speed of the bucket."
+    )
+    : found(
+      "ContinuousBackupBehind",
+      [name],
+      `${behind} Its upload fails: ${failure}.`,
+      "It goes on by itself once that is solved."
+    )
+}
+
+/** Only the leader uploads. One without the URL would report no lag either. */
+const ofBackupUrls = (statuses: ReadonlyArray<StatusView>): Findings => {
+  const running = statuses.filter(({ fenced, role, waiting }) =>
+    role !== "Witness" && waiting === undefined && Option.isNone(fenced)
+  )
+  const urlOf = ({ continuousBackup }: StatusView): string => continuousBackup?.url ?? "none"
+  return new Set(running.map(urlOf)).size <= 1 ? [] : found(
+    "BackupUrlsDiffer",
+    [],
+    `The members differ in their continuous backup: ${
+      Phrases.list(running.map((each) => `${each.name} has ${urlOf(each)}`))
+    }.`,
+    "Only the leader uploads, so start all of them with the same DKV_BACKUP_URL."
   )
 }
 

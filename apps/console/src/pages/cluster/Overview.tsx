@@ -22,6 +22,7 @@ export const Overview = (
 
 const Quorum = ({ cluster: { findings, isJoint, members } }: { readonly cluster: Cluster }): JSX.Element => {
   const voters = votersOf(members)
+  const backup = members.map(({ status }) => status?.continuousBackup).find((one) => one?.lagMillis !== undefined)
   const isWell = findings.every(({ severity }) => severity === "note") && !members.some(isMissing)
   return (
     <>
@@ -29,6 +30,9 @@ const Quorum = ({ cluster: { findings, isJoint, members } }: { readonly cluster:
         {voters.filter(({ answers }) => answers).length} of {Format.count(voters.length, "voter")} up, majority{" "}
         {Majority.of(voters.length)}
       </span>
+      {backup?.lagMillis !== undefined && (
+        <span class="muted" title={backup.url}>backup lag {Format.span(backup.lagMillis)}</span>
+      )}
       {isJoint && <Badge tone="warning">Changing members</Badge>}
       {isWell && <Badge tone="good">Healthy</Badge>}
     </>
