@@ -32,6 +32,10 @@ const toFlag = (setting: MemberSettings.Setting): Flag.Flag<Option.Option<Typed>
     )
   }
   const text = Flag.String(flag).pipe(Flag.withMetavar(metavar), Flag.withDescription(describe(setting)))
+  // The flag of a secret exists only so that its refusal can say why, and does not repeat its value.
+  if (type === "secret") {
+    return text.pipe(Flag.withHidden, Flag.map(typed), Flag.withFallbackConfig(fromVariable), Flag.optional)
+  }
   return type === "list"
     ? text.pipe(
       Flag.atLeast(1),

@@ -36,7 +36,7 @@ export const check = (
       readerOf(name) !== reader || known.includes(name) || ofAll.includes(name) ||
       isFromKubernetes(name, variable.value)
     ) continue
-    const meant = meantBy(name, reader, known) ?? synonymOf(name, reader, known, isGiven)
+    const meant = synonymOf(name, reader, known, isGiven) ?? meantBy(name, reader, known)
     if (name.startsWith("\ufeff")) refusals.push(withMark(name))
     else if (isAboutSecurity(name) || (meant !== undefined && !isGiven(meant))) {
       refusals.push(refusalOf(name, variable, meant))
@@ -82,6 +82,13 @@ const synonyms: ReadonlyArray<readonly [Reader, pattern: RegExp, ...settings: Ar
   ["member", /^(?:DATA|(?:DATA|DB|STORAGE|STORE)(?:DIR|DIRECTORY|FOLDER|PATH))$/, "DKV_DATA_DIR"],
   ["member", /^BACKUPS?(?:|EVERY|FREQUENCY|PERIOD|SCHEDULE|CRON)$/, "DKV_BACKUP_INTERVAL"],
   ["member", /^BACKUPS?(?:FOLDER|PATH|LOCATION)$/, "DKV_BACKUP_DIR"],
+  [
+    "member",
+    /^(?:(?:BACKUPS?|S3|BACKUPS?S3)(?:BUCKET|URI|URL)|BACKUPS?(?:S3|TO|TARGET|DEST|DESTINATION)|BUCKET|REPLICAURL)$/,
+    "DKV_BACKUP_URL"
+  ],
+  ["member", /^BACKUPS?(?:SECRET|PASSWORD|PASSPHRASE|ENCRYPTIONKEY)$/, "DKV_BACKUP_KEY", "DKV_BACKUP_KEY_FILE"],
+  ["member", /^BACKUPS?(?:RETENTION|RETAIN|KEEP|TTL|MAXAGE)(?:DAYS)?$/, "DKV_BACKUP_WINDOW"],
   ["member", /^(?:INITIAL|CLUSTER)*(?:PEERS|MEMBERS|NODES|SEEDS)$/, "DKV_INITIAL_CLUSTER", "DKV_JOIN"],
   ["member", /^JOIN(?:ADDR|ADDRESS|URL|CLUSTER)$/, "DKV_JOIN", "DKV_INITIAL_CLUSTER"],
   ["client", /^(?:HOST|ADDR|ADDRESS|URL|SERVER)S?$/, "DKVCTL_ENDPOINT"]

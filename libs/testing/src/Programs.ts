@@ -3,7 +3,7 @@
 import { accessSync, constants } from "node:fs"
 import { delimiter, resolve } from "node:path"
 
-/** The package of Debian that has each program. */
+/** The package that has each program. It is one of Debian, unless it names its source. */
 export const packages = {
   cc: "gcc",
   chromium: "chromium",
@@ -11,6 +11,7 @@ export const packages = {
   etcd: "etcd-server",
   etcdctl: "etcd-client",
   h2load: "nghttp2-client",
+  minio: "conda-forge: minio-server",
   openssl: "openssl",
   perl: "perl-base",
   prometheus: "prometheus",
@@ -34,10 +35,13 @@ export const isStrict = (): boolean => process.env.TEST_STRICT === "1"
 export const need = (test: Skippable, ...programs: ReadonlyArray<Program>): void => {
   const missing = programs.filter((program) => find(program) === undefined)
   if (missing.length === 0) return
-  const reason = `needs ${missing.map((each) => `${each} (Debian: ${packages[each]})`).join(" and ")} on the PATH`
+  const reason = `needs ${missing.map((each) => `${each} (${packageOf(each)})`).join(" and ")} on the PATH`
   if (isStrict()) throw new Error(`this test ${reason}`)
   test.skip(reason)
 }
+
+const packageOf = (program: Program): string =>
+  packages[program].includes(":") ? packages[program] : `Debian: ${packages[program]}`
 
 /** Returns the file of a program. The variable `CHROMIUM` names a browser that is not on the PATH. */
 export const find = (program: Program): string | undefined => {

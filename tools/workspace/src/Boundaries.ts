@@ -60,7 +60,8 @@ export const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
   "apps/node": ["base", "cli", "member", "gossip", "hosting", "ctl", "telemetry", "tls"],
   // It takes only types from the last three.
   "apps/console": ["protocol", "server", "member", "hosting"],
-  "apps/ctl": ["base", "cli", "client", "protocol", "tls", "http2", "gossip", "runtime"]
+  // It loads the last one only to read a continuous backup.
+  "apps/ctl": ["base", "cli", "client", "protocol", "tls", "http2", "gossip", "runtime", "member"]
 }
 
 /** Libraries whose only outside package is `effect`. They may not even import Node's modules. */

@@ -2,9 +2,11 @@
 // @effect-diagnostics asyncFunction:off processEnv:off
 import * as Promises from "@dkv/client/promise"
 import * as FreePorts from "@dkv/testing/FreePorts"
+import * as Minio from "@dkv/testing/Minio"
+import * as Programs from "@dkv/testing/Programs"
 import * as Token from "@dkv/testing/Token"
 import { webOf } from "@dkv/testing/Web"
-import { Effect } from "effect"
+import { Effect, Exit, Scope } from "effect"
 import { execFileSync, spawn, spawnSync } from "node:child_process"
 import { once } from "node:events"
 import { mkdtempSync, readFileSync, rmSync } from "node:fs"
@@ -197,3 +199,36 @@ it.concurrent("a program that hangs is reported, and a member that hangs is kill
   // The stop has ended, and the directory is free.
   expect(await start().ask("add")).toBe("3")
 })
+
+it.concurrent(
+  "a process whose disk is lost waits, says why, and restores itself from S3",
+  { timeout },
+  async (test) => {
+    Programs.need(test, "minio")
+    const { addresses: [endpoints], cwd, start } = await setUp(test)
+    const scope = Scope.makeUnsafe()
+    test.onTestFinished(() => Effect.runPromise(Scope.close(scope, Exit.void)))
+    const variables = {
+      ...await Effect.runPromise(Scope.provide(Minio.start, scope)),
+      DKV_BACKUP_URL: `s3://${Minio.bucket}/shop`,
+      DKV_BACKUP_KEY: "test-key-0123456789-0123456789-0"
+    }
+    const first = start(variables)
+    for (const total of ["1", "2"]) expect(await first.ask("add")).toBe(total)
+    const writtenAt = Date.now()
+    const client = await Promises.connect({ endpoints: [endpoints], timeout: 60_000 })
+    const currentAt = async () => Date.now() - ((await client.status()).continuousBackup?.lagMillis ?? Infinity)
+    await test.expect.poll(currentAt, { timeout }).toBeGreaterThan(writtenAt)
+    await client.close()
+    await first.stop("SIGKILL")
+    rmSync(join(cwd, "data"), { recursive: true, maxRetries: 5 })
+
+    const keyless = start({ ...variables, DKV_BACKUP_KEY: "" })
+    await expect(keyless.ready).rejects.toThrow("is encrypted: give its key in DKV_BACKUP_KEY")
+    const second = start(variables)
+    expect(await second.ask("add")).toBe("3")
+    expect(second.log()).toMatch(/waits for a restore.*was restored from s3:/s)
+    expect(first.log() + keyless.log() + second.log()).not.toMatch(/test-(user|password|key)/)
+    expect(await second.close()).toBe(0)
+  }
+)

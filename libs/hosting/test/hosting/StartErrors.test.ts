@@ -61,10 +61,19 @@ it.each([
   ["DKV_ACTORS_ADRESS", "a", "did you mean DKV_ACTORS_ADDRESS?"],
   ["DKV_CLUSTER", "a", "would found a cluster of its own"],
   ["DKV_BACKUP_INTERVAL", "3600", "has no unit"],
+  ["DKV_BACKUP_URL", `"/mnt/a"`, "DKV_BACKUP_URL is a path: write file:///mnt/a"],
+  ["DKV_BACKUP_BUCKET", "a", "did you mean DKV_BACKUP_URL?"],
+  ["DKV_BACKUP_PASSWORD", "a", "did you mean DKV_BACKUP_KEY?"],
+  ["DKV_BACKUP_KEEP", "7d", "did you mean DKV_BACKUP_WINDOW?"],
   ["DKV_DATA_DIR", "'/my", "the quote in DKV_DATA_DIR is not closed"]
 ])("serve refuses %s=%s", async (name, value, message) => {
   vi.stubEnv(name, value)
   await expect(serve({ actors, dataDirectory })).rejects.toThrow(message)
+})
+
+it("a runner without data refuses the URL of a backup", async () => {
+  vi.stubEnv("DKV_BACKUP_URL", "file:///mnt/a")
+  await expect(serve({ actors, endpoints: "localhost:1" })).rejects.toThrow("holds no data")
 })
 
 it.each(["DKVCTL_CERT_DIR", "DKV_ACTOR_TLS", "DKVCTL_PASWORD"])("connect refuses %s", async (name) => {

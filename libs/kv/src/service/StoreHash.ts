@@ -26,6 +26,26 @@ const add = (hash: Hash, kvs: ReadonlyArray<KeyValue>): Hash => {
 
 const end = (hash: Hash, more: boolean): string => hash.update(String(more)).digest("hex").slice(0, 32)
 
+/** The hash of all keys at a revision. After each page but the last, `pause` gets the time that it took. */
+export const ofKeys: <E>(
+  revision: number,
+  read: (range: RangeOp) => Effect.Effect<RangeResult, E>,
+  pause?: (millis: number) => Effect.Effect<void>
+) => Effect.Effect<string | Invalid, E> = Effect.fnUntraced(function*(revision, read, pause) {
+  const details = { revision }
+  const hash = createHash("sha256")
+  let key: Uint8Array = KeyBounds.zero
+  while (true) {
+    const begun = yield* Monotonic.now
+    const page = yield* read({ key, end: KeyBounds.zero, limit: Limits.hashPageKeysMax, reverse: false, details })
+    if (page._tag === "Invalid") return page
+    add(hash, page.kvs)
+    if (!page.more) return end(hash, false)
+    key = KeyBounds.successor(page.kvs.at(-1)!.key)
+    if (pause !== undefined) yield* pause((yield* Monotonic.now) - begun)
+  }
+})
+
 /** `Kv.hash`. `read` reads one range from the state of this member. */
 export const make = (
   raft: RaftNode.RaftNode["Service"],
@@ -35,20 +55,10 @@ export const make = (
   const running = Semaphore.makeUnsafe(Limits.hashesMax)
   const hashAt = Effect.fnUntraced(function*(wanted: number): Effect.fn.Return<HashResult | Invalid, RaftError> {
     const hashedRevision = wanted === 0 ? yield* reader.revision : wanted
-    const details = { revision: hashedRevision }
-    const hash = createHash("sha256")
-    let key: Uint8Array = KeyBounds.zero
-    while (true) {
-      const begun = yield* Monotonic.now
-      const page = yield* read({ key, end: KeyBounds.zero, limit: Limits.hashPageKeysMax, reverse: false, details })
-      if (page._tag === "Invalid") return page
-      add(hash, page.kvs)
-      if (!page.more) break
-      key = KeyBounds.successor(page.kvs.at(-1)!.key)
-      yield* Effect.sleep(Math.max(1, (yield* Monotonic.now) - begun))
-    }
+    const hash = yield* ofKeys(hashedRevision, read, (millis) => Effect.sleep(Math.max(1, millis)))
+    if (typeof hash !== "string") return hash
     const compactedRevision = reader.history === undefined ? 0 : (yield* reader.history).compactedRevision
-    return { _tag: "Hash", hash: end(hash, false), hashedRevision, revision: yield* reader.revision, compactedRevision }
+    return { _tag: "Hash", hash, hashedRevision, revision: yield* reader.revision, compactedRevision }
   })
   return Effect.fnUntraced(
     function*(revision, { timeoutMillis }) {

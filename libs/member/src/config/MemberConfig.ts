@@ -15,6 +15,7 @@ import {
   ownEntry,
   reachable
 } from "./AddressSettings.ts"
+import * as BackupSettings from "./BackupSettings.ts"
 import { choice, Given, isSet, MemberConfigError, wrong } from "./GivenSettings.ts"
 import type { Typed, TypedSettings } from "./GivenSettings.ts"
 import * as GossipSettings from "./GossipSettings.ts"
@@ -56,6 +57,7 @@ const MemberConfigFields = Schema.Struct({
   /** The address that clients get for this member. */
   clientAddress: Schema.String,
   dataDirectory: Schema.String,
+  ...BackupSettings.fields,
   /** In milliseconds. Absent without backups. */
   backupInterval: Schema.optionalKey(Schema.Number),
   backupDirectory: Schema.optionalKey(Schema.String),
@@ -159,6 +161,7 @@ export const fromTyped = (typed: TypedSettings): Result.Result<MemberConfig, Mem
       peerAddress,
       clientAddress: ownAdvertised?.address ?? reachable(listenClientAddress, hostOf(peerAddress)),
       dataDirectory: given.text("dataDir"),
+      ...yield* BackupSettings.read(given, given.text("dataDir")),
       ...yield* TuningSettings.read(given),
       ...yield* TlsSettings.read(given),
       ...yield* GossipSettings.read(given)
@@ -224,6 +227,7 @@ export const toVariables = (config: MemberConfig): Variables => {
     ...config.join !== undefined && { DKV_JOIN: config.join.join(",") },
     DKV_WITNESS: String(config.witness),
     DKV_DATA_DIR: config.dataDirectory,
+    ...BackupSettings.toVariables(config),
     ...config.backupInterval !== undefined && { DKV_BACKUP_INTERVAL: `${config.backupInterval}ms` },
     ...config.backupDirectory !== undefined && { DKV_BACKUP_DIR: config.backupDirectory },
     DKV_ELECTION_TIMEOUT: `${config.electionTimeoutMillis}ms`,

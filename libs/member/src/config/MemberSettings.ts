@@ -15,6 +15,7 @@
  * - `count`: a whole number.
  * - `bytes`: `500MB`, `64MiB`. A number alone means bytes.
  * - `choice`: one of `choices`.
+ * - `secret`: one line. Only its variable can set it, because all users of a machine see the flags of a process.
  */
 export type SettingType =
   | "text"
@@ -27,6 +28,7 @@ export type SettingType =
   | "count"
   | "bytes"
   | "choice"
+  | "secret"
 
 export interface Setting {
   /** Without the two dashes. */
@@ -249,6 +251,35 @@ export const settings = {
     metavar: "DIRECTORY",
     default: "data",
     description: "Directory for the data of this member"
+  },
+  backupUrl: {
+    flag: "backup-url",
+    variable: "DKV_BACKUP_URL",
+    type: "text",
+    metavar: "URL",
+    description:
+      "Keep a continuous backup in s3://BUCKET/PREFIX, or in file:///PATH on another disk; the same on all members. " +
+      "S3 takes its credentials and its endpoint from the variables AWS_*"
+  },
+  backupKey: {
+    flag: "backup-key",
+    variable: "DKV_BACKUP_KEY",
+    type: "secret",
+    metavar: "KEY",
+    description: "Encrypts the continuous backup; at least 32 random characters"
+  },
+  backupKeyFile: file(
+    "backup-key-file",
+    "DKV_BACKUP_KEY_FILE",
+    "Key that encrypts the continuous backup, with at least 32 random characters; or set DKV_BACKUP_KEY to the key itself"
+  ),
+  backupWindow: {
+    flag: "backup-window",
+    variable: "DKV_BACKUP_WINDOW",
+    type: "time",
+    metavar: "TIME",
+    default: "7d",
+    description: "How far back a restore from the continuous backup can go"
   },
   backupInterval: {
     flag: "backup-interval",

@@ -28,11 +28,13 @@ import * as ConfigOptions from "../config/ConfigOptions.ts"
 import * as ListenSettings from "../config/ListenSettings.ts"
 import * as MemberConfig from "../config/MemberConfig.ts"
 import * as MemberId from "../identity/MemberId.ts"
+import { MemberRecordError } from "../identity/MemberRecord.ts"
 import { isAlone } from "../config/MemberOptions.ts"
 import type { MemberOptions } from "../config/MemberOptions.ts"
 import * as WorkerLayers from "./WorkerLayers.ts"
 import * as ConsoleFiles from "./ConsoleFiles.ts"
 import * as DiskMetrics from "./DiskMetrics.ts"
+import * as NodeArchive from "./NodeArchive.ts"
 import * as NodeBackups from "./NodeBackups.ts"
 import type * as NodeGossip from "./NodeGossip.ts"
 import * as NodeMemory from "./NodeMemory.ts"
@@ -41,7 +43,7 @@ import * as ProcessMetrics from "./ProcessMetrics.ts"
 import * as QuotedName from "./directory/QuotedName.ts"
 import type { Parts } from "../Parts.ts"
 
-export interface Options extends MemberOptions, NodeBackups.Options {
+export interface Options extends MemberOptions, NodeArchive.Options, NodeBackups.Options {
   /** Created if missing, with mode 0700, and locked: one process at a time. */
   readonly dataDirectory: string
   /**
@@ -102,7 +104,7 @@ export const layerWithGossip = (
 }
 
 const onParts = (options: Options) => (parts: Parts<Dkv.DkvError | NodeParts.NodePartsError, never>) =>
-  Layer.provide(NodeBackups.around(Dkv.layer(options, parts), options), [
+  Layer.provide(NodeBackups.around(withArchive(options, parts), options), [
     MemberId.layerSecure,
     NodeMemory.layer(options.memoryBytes),
     options.console === false ? Layer.empty : ConsoleFiles.layer,
@@ -110,6 +112,12 @@ const onParts = (options: Options) => (parts: Parts<Dkv.DkvError | NodeParts.Nod
     Layer.fresh(ProcessMetrics.layer),
     DiskMetrics.layer(options.dataDirectory)
   ])
+
+const withArchive = (options: Options, parts: Parts<Dkv.DkvError | NodeParts.NodePartsError, never>) =>
+  Layer.unwrap(Effect.mapBoth(NodeArchive.open(options), {
+    onFailure: ({ message }) => new MemberRecordError({ message }),
+    onSuccess: (archive) => Dkv.layer(options, { ...parts, archive })
+  }))
 
 /** Converts the settings of the program `dkv` to options. */
 export const fromConfig: (config: MemberConfig.MemberConfig) => Options = ConfigOptions.fromConfig

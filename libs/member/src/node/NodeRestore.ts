@@ -1,16 +1,19 @@
-/** `Restore` from a file into a data directory of this machine, for the command line. */
+/** A restore from a file or a continuous backup into a data directory of this machine, for the command line. */
 import { BackupFile } from "@dkv/protocol"
 import { Disk } from "@dkv/storage"
 import { NodeDisk } from "@dkv/storage/node"
 import { Effect, Layer, Option, PlatformError } from "effect"
 import { createHash } from "node:crypto"
 import * as Fs from "node:fs/promises"
+import * as ArchiveRestore from "../archive/ArchiveRestore.ts"
+import * as Replay from "../archive/Replay.ts"
 import * as DirectoryOwner from "./directory/DirectoryOwner.ts"
 import * as DkvNode from "./DkvNode.ts"
 import * as MemberId from "../identity/MemberId.ts"
 import { MemberRecord } from "../identity/MemberRecord.ts"
 import { fileName, restoringName } from "./MemberRecordFile.ts"
 import * as MemberOptions from "../config/MemberOptions.ts"
+import * as NodeArchive from "./NodeArchive.ts"
 import * as NodeParts from "./NodeParts.ts"
 import * as Restore from "../backup/Restore.ts"
 
@@ -25,8 +28,7 @@ export interface Restored {
  */
 export const run = Effect.fnUntraced(
   function*(file: string, options: DkvNode.Options) {
-    const { dataDirectory } = options
-    const full = yield* Effect.fromResult(MemberOptions.fill(DkvNode.withAddresses(options)))
+    const full = yield* fill(options)
     const read = <E, R>(onPart: (part: Uint8Array) => Effect.Effect<void, E, R>) =>
       Effect.scoped(BackupFile.read(file, createHash("sha256"), onPart)).pipe(
         // Effect's own message has only the kind of error.
@@ -46,30 +48,50 @@ export const run = Effect.fnUntraced(
       })
     }
     const about = yield* read(() => Effect.void)
-    const parts = NodeParts.dataOf({ dataDirectory })
-    const restore = Effect.gen(function*() {
-      const disk = yield* Disk.Disk
-      const marker = `${dataDirectory}/${restoringName}`
-      const names = yield* disk.list(dataDirectory)
-      if (names.includes(restoringName) && !names.includes(fileName)) {
-        for (const name of ["log", "state"]) yield* disk.remove(`${dataDirectory}/${name}`)
-      }
-      // Fails if there is other data. `Restore` refuses the data of a member, which must not get the mark.
-      if (Option.isSome(yield* (yield* MemberRecord).load)) return yield* Restore.run(parts, full, read)
-      yield* Effect.scoped(Effect.acquireRelease(
-        disk.open(marker, { access: "write", create: "missing" }),
-        (file) => Effect.orDie(file.close)
-      ))
-      yield* disk.syncDirectory(dataDirectory)
-      const clusterId = yield* Restore.run(parts, full, read)
-      yield* disk.remove(marker)
-      return clusterId
-    })
-    const clusterId = yield* restore.pipe(
-      Effect.ensuring(DirectoryOwner.applyToFiles(dataDirectory)),
-      Effect.provide(Layer.mergeAll(parts.record, MemberId.layerSecure, NodeDisk.layer)),
-      Effect.scoped
-    )
+    const clusterId = yield* into(options.dataDirectory, (parts) => Restore.run(parts, full, read))
     return { about, clusterId } satisfies Restored
   }
 )
+
+/** The same from the continuous backup at `backupUrl`, which it only reads. */
+export const fromUrl = Effect.fnUntraced(function*(options: DkvNode.Options, target: Replay.Target) {
+  const full = yield* fill(options)
+  const archive = yield* NodeArchive.open(options)
+  if (archive === undefined) return yield* new Restore.RestoreError({ message: "the URL is empty" })
+  // A wrong URL or key leaves the directory untouched.
+  yield* Replay.endFor(archive, target)
+  return yield* into(options.dataDirectory, (parts) => ArchiveRestore.run(parts, full, archive, target))
+})
+
+const fill = (options: DkvNode.Options) => Effect.fromResult(MemberOptions.fill(DkvNode.withAddresses(options)))
+
+/** Runs a restore in the locked directory, with a mark that shows its data as incomplete. */
+const into = <A, E, R>(
+  dataDirectory: string,
+  restore: (parts: ReturnType<typeof NodeParts.dataOf>) => Effect.Effect<A, E, R>
+) => {
+  const parts = NodeParts.dataOf({ dataDirectory })
+  const marked = Effect.gen(function*() {
+    const disk = yield* Disk.Disk
+    const marker = `${dataDirectory}/${restoringName}`
+    const names = yield* disk.list(dataDirectory)
+    if (names.includes(restoringName) && !names.includes(fileName)) {
+      for (const name of ["log", "state"]) yield* disk.remove(`${dataDirectory}/${name}`)
+    }
+    // Fails if there is other data. `Restore` refuses the data of a member, which must not get the mark.
+    if (Option.isSome(yield* (yield* MemberRecord).load)) return yield* restore(parts)
+    yield* Effect.scoped(Effect.acquireRelease(
+      disk.open(marker, { access: "write", create: "missing" }),
+      (file) => Effect.orDie(file.close)
+    ))
+    yield* disk.syncDirectory(dataDirectory)
+    const restored = yield* restore(parts)
+    yield* disk.remove(marker)
+    return restored
+  })
+  return marked.pipe(
+    Effect.ensuring(DirectoryOwner.applyToFiles(dataDirectory)),
+    Effect.provide(Layer.mergeAll(parts.record, MemberId.layerSecure, NodeDisk.layer)),
+    Effect.scoped
+  )
+}

@@ -73,6 +73,7 @@ export const runner = (given: StoreLocation.DurableOptions, openMember: OpenMemb
     yield* HeapFlags.fit(memoryBytes ?? AvailableMemory.availableBytes())
     if ("endpoints" in store) {
       yield* ClusterTls.withoutMember(written, true)
+      yield* UnusedVariables.checkWithoutData
       if (given.onBackup !== undefined) {
         yield* Effect.logWarning("onBackup is never called, because this process holds no data: back up its cluster")
       }

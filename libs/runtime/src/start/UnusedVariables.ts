@@ -39,6 +39,15 @@ export const checkCaller: Check = Effect.gen(function*() {
 export const checkMember = (known: ReadonlyArray<string>): Check =>
   Effect.andThen(checkNames("member", known), checkFiles(known))
 
+/** For a runner on a remote cluster. Its user would believe in a backup that no process makes. */
+export const checkWithoutData: Check = Effect.gen(function*() {
+  if ((yield* Options.variable("DKV_BACKUP_URL")) === undefined) return
+  return yield* new ActorsError({
+    message: "DKV_BACKUP_URL has no effect here, because this process uses a remote cluster and holds no data: " +
+      "set it for the members of that cluster, and remove it here"
+  })
+})
+
 /** What other programs call the list of members. */
 const strayLists = ["DKV_CLUSTER", "DKV_PEERS", "DKV_MEMBERS", "DKV_ENDPOINTS"]
 

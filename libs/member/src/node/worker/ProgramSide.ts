@@ -3,7 +3,7 @@
 import { Client, Connector } from "@dkv/client"
 import { MemberStopped } from "@dkv/raft"
 import { RestSection } from "@dkv/server/internal"
-import { Cause, Context, Deferred, Duration, Effect, Exit, Layer, Option, References } from "effect"
+import { Cause, Context, Deferred, Duration, Effect, Exit, Layer, Option, Redacted, References } from "effect"
 import type { Scope } from "effect"
 import { existsSync } from "node:fs"
 import type { Duplex } from "node:stream"
@@ -143,7 +143,7 @@ const start = Effect.fnUntraced(function*(
     try: () => {
       const first = {
         _tag: "Start",
-        options: withMillis(options),
+        options: asPlainData(options),
         programPid: process.pid,
         hasRunner: runner !== undefined,
         logLevel,
@@ -215,10 +215,9 @@ const hasEnded = ({ name }: Launcher, cause: unknown): MemberStopped =>
     cause
   })
 
-/** A `Duration` would lose its class on the way. */
-const withMillis = (options: object): object =>
-  Object.fromEntries(
-    Object.entries(options).map((
-      [name, value]
-    ) => [name, Duration.isDuration(value) ? Duration.toMillis(value) : value])
-  )
+/** A `Duration` would lose its class on the way, and a `Redacted` its value. */
+const asPlainData = (options: object): object =>
+  Object.fromEntries(Object.entries(options).map(([name, value]) => [name, plainOf(value)]))
+
+const plainOf = (value: unknown): unknown =>
+  Duration.isDuration(value) ? Duration.toMillis(value) : Redacted.isRedacted(value) ? Redacted.value(value) : value
