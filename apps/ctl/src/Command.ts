@@ -2,7 +2,7 @@
 import { Command } from "effect/cli"
 import * as AlarmCommands from "./admin/AlarmCommands.ts"
 import { hash } from "./admin/HashCommand.ts"
-import { backupSave, backupVerify } from "./admin/BackupCommands.ts"
+import { backupList, backupSave, backupVerify } from "./admin/BackupCommands.ts"
 import * as CertCommands from "./cert/CertCommands.ts"
 import { compact } from "./keys/CompactCommand.ts"
 import * as KeyCommands from "./keys/KeyCommands.ts"
@@ -69,6 +69,7 @@ export const withGroups = (groups: readonly [Group<"actors">, Group<"workflows">
       LeaseCommands.revoke,
       compact,
       backupSave,
+      backupList,
       backupVerify,
       exportKeys,
       importKeys,

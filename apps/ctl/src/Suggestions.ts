@@ -24,7 +24,7 @@ export const elsewhere: Readonly<Record<string, string>> = {
     "restore, backup-restore, snapshot-restore",
     "a backup becomes a new cluster, so run dkv restore FILE on the machine of its first member"
   ),
-  ...each("backup, snapshot, save, bgsave", "write backup save FILE or backup verify FILE"),
+  ...each("backup, snapshot, save, bgsave", "write backup save FILE, backup verify FILE or backup list"),
   kv: "leave out kv, as in dkvctl get KEY",
   ...each("keys, scan", "write dkvctl range --prefix TEXT --keys-only"),
   dbsize: "write dkvctl range --count-only",

@@ -1,8 +1,9 @@
-/** The commands that write a backup and check it. `dkv restore` reads it. */
+/** The commands that write, list and check a backup. `dkv restore` reads it. */
 import { HomePath } from "@dkv/cli"
 import { BackupFile, Monotonic } from "@dkv/protocol"
+import { UrlText } from "@dkv/protocol/internal"
 import { Effect, Stream } from "effect"
-import { Command } from "effect/cli"
+import { Argument, Command } from "effect/cli"
 import { createHash } from "node:crypto"
 import * as Answer from "../Answer.ts"
 import { ClusterError } from "../cluster/Cluster.ts"
@@ -106,10 +107,33 @@ export const backupSave = Command.make(
   }])
 )
 
+const continuous = Effect.promise(() => import("./ContinuousBackup.ts"))
+
+export const backupList = Command.make(
+  "backup-list",
+  {
+    url: Argument.withDefault(
+      Params.argument("url", "The continuous backup (default: DKV_BACKUP_URL, or else that of the cluster)"),
+      undefined
+    )
+  },
+  ({ url }) => Effect.flatMap(continuous, ({ list }) => list(url))
+).pipe(
+  Command.withDescription(
+    "Shows the first and the last time and revision of a continuous backup, its bases, and its last writer. It only reads the bucket, with the variables AWS_* and DKV_BACKUP_KEY of this process."
+  ),
+  Command.withShortDescription("Show what a continuous backup can restore"),
+  Command.withExamples([{ command: "dkvctl backup list s3://backups/shop", description: "Before dkv restore --to" }])
+)
+
 export const backupVerify = Command.make(
   "backup-verify",
-  { file: file("The backup") },
+  {
+    file: file("The backup: a file, or the URL of a continuous backup"),
+    offline: Params.toggle("offline", "For a URL: only restore it, and compare it with no cluster")
+  },
   Effect.fnUntraced(function*(given) {
+    if (UrlText.isUrl(given.file)) return yield* (yield* continuous).verify(given.file, given.offline)
     const { format } = yield* Session.settings
     const path = yield* pathOf(given.file)
     const about = yield* read(path)
@@ -124,8 +148,12 @@ export const backupVerify = Command.make(
   })
 ).pipe(
   Command.withDescription(
-    "Reads a whole backup and compares its checksum. Needs no member. Exit code 1 if it is damaged."
+    "Reads a whole file and compares its checksum, which needs no member. For a URL, it restores the backup into a temporary directory, and compares the hash of its keys with that of the cluster at the same revision. " +
+      "Exit code 1 if the backup is damaged, if the hashes differ, or if no comparison was possible."
   ),
   Command.withShortDescription("Check that a backup is whole"),
-  Command.withExamples([{ command: "dkvctl backup verify backup.dkv", description: "Before you rely on it" }])
+  Command.withExamples([
+    { command: "dkvctl backup verify backup.dkv", description: "Before you rely on it" },
+    { command: "dkvctl backup verify s3://backups/shop", description: "A trial restore" }
+  ])
 )
