@@ -3,7 +3,7 @@
  * clients, and keeps its membership up to date. `Parts` supplies storage and connections, so the same layer runs as a
  * process with disks and sockets, or as one of three members in a test.
  */
-import * as Continuation from "./archive/Continuation.ts"
+import * as Continuation from "./backup/Continuation.ts"
 import type { Client } from "@dkv/client"
 import { Kv } from "@dkv/kv"
 import { Loopback } from "@dkv/protocol"

@@ -59,14 +59,14 @@ export const run = Effect.fnUntraced(function*(
 
 /**
  * The end of the history. With a target, a damaged object at the end does no harm, so the record before it stands in. A replay that
- * needs that object still fails there.
+ * needs that object still fails there. Fails if the history does not reach back to the target.
  */
 export const endFor = Effect.fnUntraced(
   function*(archive: Archive, target: Target): Effect.fn.Return<Records.End, Failure> {
     const newest = yield* Bases.patiently(Records.newest(archive))
     if (newest === undefined) return yield* new ArchiveError({ message: `${archive.bucket.url} has no backup` })
     const at = (number: number) => Bases.patiently(Records.endAt(archive, { ...newest, number }))
-    return yield* Effect.catchTag(
+    const end = yield* Effect.catchTag(
       at(newest.number),
       "ArchiveError",
       (error) =>
@@ -77,6 +77,7 @@ export const endFor = Effect.fnUntraced(
             onFailure: () => error
           })
     )
+    return yield* Effect.as(baseFor(archive, end, target), end)
   }
 )
 

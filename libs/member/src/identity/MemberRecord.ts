@@ -101,7 +101,7 @@ export interface Record {
   readonly rivalCluster?: string
   /** The id of the cluster that has replaced that of this member. See `Successor`. */
   readonly successor?: string
-  /** It is filling its state from a bucket, and has no cluster yet. See `archive/Continuation.ts`. */
+  /** It is filling its state from a bucket, and has no cluster yet. See `backup/Continuation.ts`. */
   readonly isRestoring?: boolean
   readonly continues?: Continued
   /** The last start had `disableAuth`. See `DisableAuth`. */

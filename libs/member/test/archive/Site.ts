@@ -5,7 +5,7 @@ import { inVirtualTime, listOf, makeWorld, type StartOptions } from "@dkv/fixtur
 import { it } from "@effect/vitest"
 import { Cause, Effect, Exit, Fiber, Layer, Schedule, type Scope, Stream } from "effect"
 import * as Archive from "../../src/archive/Archive.ts"
-import * as ArchiveRestore from "../../src/archive/ArchiveRestore.ts"
+import * as ArchiveRestore from "../../src/backup/ArchiveRestore.ts"
 import { type Bucket, BucketError } from "../../src/archive/Bucket.ts"
 import * as MemoryBucket from "../../src/archive/buckets/MemoryBucket.ts"
 import * as Records from "../../src/archive/Records.ts"

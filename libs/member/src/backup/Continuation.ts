@@ -4,20 +4,20 @@
  */
 import { MemberStopped } from "@dkv/raft"
 import { Clock, DateTime, Deferred, Effect, Option } from "effect"
-import * as Restore from "../backup/Restore.ts"
+import * as Restore from "./Restore.ts"
 import type { DkvError } from "../DkvError.ts"
 import * as MemberId from "../identity/MemberId.ts"
 import type { MemberIdentity } from "../identity/MemberIdentity.ts"
 import type { Continued } from "../identity/MemberRecord.ts"
 import * as Bootstrap from "../membership/Bootstrap.ts"
 import type { Parts } from "../Parts.ts"
-import * as Archive from "./Archive.ts"
-import * as Bases from "./Bases.ts"
-import { BucketError } from "./Bucket.ts"
-import * as Limits from "./Limits.ts"
-import * as Records from "./Records.ts"
-import * as Replay from "./Replay.ts"
-import * as Verdict from "./Verdict.ts"
+import * as Archive from "../archive/Archive.ts"
+import * as Bases from "../archive/Bases.ts"
+import { BucketError } from "../archive/Bucket.ts"
+import * as Limits from "../archive/Limits.ts"
+import * as Records from "../archive/Records.ts"
+import * as Replay from "../archive/Replay.ts"
+import * as Verdict from "../archive/Verdict.ts"
 
 type Data<E, R> = Pick<Parts<E, R>, "archive" | "log" | "state" | "setAside">
 
@@ -135,7 +135,7 @@ const takeOver = Effect.fnUntraced(function*(self: MemberIdentity, archive: Arch
 })
 
 const again =
-  "Restore again into an empty data directory. To keep this data as a copy, start it without DKV_BACKUP_URL, or with another URL"
+  "Restore again into an empty data directory. To keep this data as a copy, start it with another URL, or without DKV_BACKUP_URL and its key"
 
 /**
  * Appends the first record of a restored cluster. Its base is that of the restore, with the records that it has applied. So its writes

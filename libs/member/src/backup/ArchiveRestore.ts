@@ -1,11 +1,11 @@
 /** Makes the first member of a new cluster from a history, for an operator. It only reads the bucket. */
 import { Effect } from "effect"
-import * as Restore from "../backup/Restore.ts"
+import * as Restore from "./Restore.ts"
 import type { Options } from "../identity/MemberIdentity.ts"
 import type { Parts } from "../Parts.ts"
 import type { MemberRecord } from "../identity/MemberRecord.ts"
-import type { Archive, Failure } from "./Archive.ts"
-import * as Replay from "./Replay.ts"
+import type { Archive, Failure } from "../archive/Archive.ts"
+import * as Replay from "../archive/Replay.ts"
 
 export interface Restored extends Pick<Replay.Reached, "at" | "revision"> {
   readonly clusterId: string
