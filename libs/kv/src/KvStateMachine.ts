@@ -60,6 +60,10 @@ const make = Effect.fnUntraced(function*(options: Options) {
     },
     batchShare: store.planner.share,
     flush: Effect.andThen(store.settled, fromStorage(store.storage.flush)),
+    erase: cleaner.clean(false).pipe(
+      Effect.andThen(store.settled),
+      Effect.andThen(fromStorage(store.storage.erase ?? Effect.void))
+    ),
     snapshot: StoreSnapshot.reader(store),
     salvage: StoreSnapshot.reader(store, { readWith: Salvage.reader }),
     install: StoreSnapshot.writer(store)

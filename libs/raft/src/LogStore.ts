@@ -73,6 +73,14 @@ export interface PendingSnapshot {
   readonly end: Effect.Effect<void, LogStoreError>
 }
 
+/** The files that a log had at some moment. It writes no more to them. */
+export interface Sealed {
+  /** They have no later entry. */
+  readonly index: LogIndex
+  /** Whether they are durably removed. That takes a `compact` of all their entries. */
+  readonly isGone: Effect.Effect<boolean, LogStoreError>
+}
+
 export class LogStore extends Context.Service<LogStore, {
   /** What the log held when this layer was built. */
   readonly recovered: Recovered
@@ -98,6 +106,12 @@ export class LogStore extends Context.Service<LogStore, {
     { readonly previousIndex: LogIndex; readonly previousTerm: Term },
     LogStoreError
   >
+
+  /**
+   * Optional: continues in a new file, so that `compact` can remove all that was written so far. It may run at the same time
+   * as `write`. `RaftNode.erase` needs it, unless `compact` removes exactly the entries that it may.
+   */
+  readonly seal?: Effect.Effect<Sealed, LogStoreError>
 
   /** Bytes that the log occupies. */
   readonly sizeBytes: Effect.Effect<number>

@@ -181,6 +181,13 @@ export class RaftNode extends Context.Service<RaftNode, {
     options?: CallOptions
   ) => Effect.Effect<MemberId, MembershipError>
 
+  /**
+   * Optional: returns when the files of this member have nothing that the applied commands have deleted: neither its state
+   * (`StateMachine.erase`), nor its log, nor the answers of sessions. A command that is proposed again afterwards gets `Unknown`.
+   * It waits while a peer needs the log. After a failure, some of the data may still be there.
+   */
+  readonly erase?: Effect.Effect<void, RaftError>
+
   readonly status: Effect.Effect<Status>
 
   readonly snapshots?: Snapshots
@@ -228,6 +235,8 @@ export interface Options {
    * gets the state of another member. Without it, raft detects only the damage that it meets itself.
    */
   readonly stateDamage?: Effect.Effect<StateMachineError>
+  /** The last step of `erase`, for other files of the program that have copies of the log or the state. */
+  readonly eraseOther?: Effect.Effect<void, { readonly message: string }> | undefined
   /**
    * A follower starts an election once it has received nothing from a leader for one to two of these. Default 1 second.
    * It must be the same on all members, since leader leases depend on it, and several times `heartbeatInterval`.

@@ -108,6 +108,12 @@ export class StateMachine extends Context.Service<StateMachine, {
    */
   readonly flush: Effect.Effect<void, StateMachineError>
 
+  /**
+   * Optional: returns when no file has data that the commands applied so far have removed. `apply` runs meanwhile. A failure
+   * ends only this call.
+   */
+  readonly erase?: Effect.Effect<void, StateMachineError>
+
   /** A view of the state as of the last applied batch, kept until the scope closes. */
   readonly snapshot: Effect.Effect<SnapshotReader, StateMachineError, Scope.Scope>
 

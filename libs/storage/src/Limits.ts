@@ -83,3 +83,10 @@ export const pendingSnapshotBytesMax = 100
 
 /** What RocksDB may write while it opens a database. When that fails, as much is written to find out whether the disk is full. */
 export const trialBytes = 64 * 1024 * 1024
+
+/** One page of a copy of the state. Writes wait while it is copied. */
+export const copyRowsMax = 256
+export const copyBytesMax = 1024 * 1024
+
+/** A copy of the state ends before it leaves less free space than this. */
+export const copyReserveBytes = 256 * 1024 * 1024

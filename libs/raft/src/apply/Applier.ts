@@ -16,8 +16,7 @@ import { LogStore } from "../LogStore.ts"
 import type { Mailbox } from "../actor/Mailbox.ts"
 import type { Proposals } from "../proposal/Proposals.ts"
 import type { Plan, Sessions } from "../session/Sessions.ts"
-import type { StateMachineError } from "../StateMachine.ts"
-import { StateMachine } from "../StateMachine.ts"
+import { StateMachine, StateMachineError } from "../StateMachine.ts"
 import * as StopReason from "../StopReason.ts"
 import * as Wakeup from "../actor/Wakeup.ts"
 import { batchCount, headAfter, Meta } from "./Batch.ts"
@@ -41,6 +40,8 @@ export interface Applier {
    * missing entries are applied again from the log.
    */
   readonly resetUnsafe: (head: MetaCodec.Head, sessions: Sessions) => void
+  /** Removes the answers of all sessions from the state. */
+  readonly forgetAnswers: Effect.Effect<void, StateMachineError>
   /** The actor. */
   readonly run: Effect.Effect<never, LogStoreError | StateMachineError>
 }
@@ -131,6 +132,12 @@ export const make = Effect.fnUntraced(function*(options: {
       }))
   )
 
+  const forgetAnswers = Effect.suspend(() =>
+    isHalted
+      ? Effect.fail(new StateMachineError({ reason: "Io", message: "the state is damaged, and is being replaced" }))
+      : stateMachine.apply(none, new Meta(head, () => sessions.forgetAnswers()))
+  )
+
   const applier: Applier = {
     head: () => head,
     sessions: () => sessions.size,
@@ -150,6 +157,7 @@ export const make = Effect.fnUntraced(function*(options: {
       isHalted = false
       wakeup.ringUnsafe()
     },
+    forgetAnswers: semaphore.withPermit(Effect.uninterruptible(Effect.asVoid(forgetAnswers))),
     run: Effect.forever(Effect.andThen(wakeup.wait, applyAll))
   }
   return applier

@@ -14,6 +14,7 @@ import * as PreCandidate from "../roles/PreCandidate.ts"
 import * as Witness from "../roles/Witness.ts"
 import * as Compactor from "../tasks/Compactor.ts"
 import * as DeadVoterWarnings from "../tasks/DeadVoterWarnings.ts"
+import type { Erasure } from "../tasks/Erasure.ts"
 import * as LogPins from "../tasks/LogPins.ts"
 import * as SnapshotTransfers from "../tasks/SnapshotTransfers.ts"
 import { leaderOf, levelOf } from "./Status.ts"
@@ -28,7 +29,12 @@ const roles: { readonly [Role in RoleName]: (member: NodeContext) => Effect.Effe
 }
 
 /** The actors run in the scope `actors`. If one fails, the member stops. Returns the stream of the leaders. */
-export const start = Effect.fnUntraced(function*(member: NodeContext, options: Options, actors: Scope.Scope) {
+export const start = Effect.fnUntraced(function*(
+  member: NodeContext,
+  options: Options,
+  erasure: Erasure,
+  actors: Scope.Scope
+) {
   const { core, mailbox, transport } = member
   const spawn = <E extends { readonly message: string }, R>(actor: Effect.Effect<unknown, E, R>) =>
     Effect.forkIn(vital(member, actor), actors)
@@ -66,7 +72,7 @@ export const start = Effect.fnUntraced(function*(member: NodeContext, options: O
   yield* spawn(SnapshotTransfers.run(member))
   yield* spawn(reportMalformed(member))
   yield* spawn(DeadVoterWarnings.run(member))
-  yield* spawn(compact(member, options))
+  yield* spawn(compact(member, options, erasure))
   yield* spawn(runRoles(member))
   return Stream.fromPubSub(leader)
 })
@@ -99,7 +105,7 @@ const followPeers = (member: NodeContext) =>
     return Effect.forever(Effect.andThen(follow, member.peersWakeup.wait))
   })
 
-const compact = (member: NodeContext, options: Options) =>
+const compact = (member: NodeContext, options: Options, erasure: Erasure) =>
   Compactor.run({
     applier: member.applier,
     mailbox: member.mailbox,
@@ -110,6 +116,7 @@ const compact = (member: NodeContext, options: Options) =>
         member.receiver.pinnedIndex(),
         hasRoom ? Math.min(LogPins.pinnedIndex(member), options.pinnedIndex?.() ?? Infinity) : Infinity
       ),
+    erasedIndex: erasure.index,
     appendedBytes: () => member.appendedBytes,
     onFailure: member.damagedState.report,
     onCompact: (index) => {

@@ -5,6 +5,7 @@
 import { Monotonic } from "@dkv/base"
 import { Deferred, Effect, Exit, Scope } from "effect"
 import type { Options, RaftNode } from "../RaftService.ts"
+import * as Erasure from "../tasks/Erasure.ts"
 import * as Actors from "./Actors.ts"
 import { assemble } from "./Assembly.ts"
 import * as Calls from "./Calls.ts"
@@ -40,11 +41,13 @@ export const make = Effect.fnUntraced(function*(options: Options) {
     Effect.forkIn(scope)
   )
   yield* Scope.provide(RaftMetrics.publish(member), actors)
-  const leader = yield* Actors.start(member, options, actors)
+  const erasure = yield* Erasure.make(member.applier, options, actors)
+  const leader = yield* Actors.start(member, options, erasure, actors)
 
   return {
     id: options.id,
     ...Calls.make(member, () => failure),
+    erase: erasure.run,
     status: Effect.sync(() => statusOf(member, Monotonic.millis(member.clock))),
     snapshots: {
       open: member.applier.pause(Effect.map(member.stateMachine.snapshot, (reader) => {

@@ -25,7 +25,7 @@ import type { RecordChange } from "../StateMachine.ts"
  * - `Expired`: the session is not open.
  * - `Answered`: the client has reported that it has the answer already.
  * - `Window`: the sequence number is too far ahead of the lowest unanswered one.
- * - `NotKept`: the command took effect before, and its answer was too large to be stored.
+ * - `NotKept`: the command took effect before, and its answer was too large to be stored, or was erased.
  */
 export type Refusal = "Expired" | "Answered" | "Window" | "NotKept"
 
@@ -116,6 +116,26 @@ export class Sessions {
   /** Processes the next entries of the log. Plan each entry only once. */
   plan(entries: ReadonlyArray<Entry>): Plan {
     return this.group === undefined && entries.every(isPlain) ? plain(entries) : this.planStamped(entries)
+  }
+
+  /**
+   * Drops all stored answers, which may have data that was deleted since, and returns what has to be stored. The sequence numbers
+   * stay, so a repeated command is refused as `NotKept`, and does not take effect again.
+   */
+  forgetAnswers(): ReadonlyArray<RecordChange> {
+    const changes: Array<RecordChange> = []
+    for (const open of this.open.values()) {
+      this.prune(open)
+      const former = open.stored.splice(0)
+      for (const stored of former) this.drop(open, stored)
+      for (const { runs } of former) {
+        const draft = new Draft()
+        for (const { count, sequence } of runs) for (let at = 0; at < count; at++) draft.add(sequence + at, undefined)
+        changes.push(this.record(open, draft))
+      }
+      this.store(open, none, none, changes)
+    }
+    return changes
   }
 
   private planStamped(entries: ReadonlyArray<Entry>): Plan {

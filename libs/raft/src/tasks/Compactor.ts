@@ -31,6 +31,8 @@ export const run = Effect.fnUntraced(function*(options: {
   readonly compactAfterBytes: number
   /** The entries after this index are kept. May be Infinity. Without `hasRoom`, peers must do without theirs. */
   readonly pinnedIndex: (hasRoom: boolean) => LogIndex
+  /** An `Erasure` waits until the entries up to this index are gone. Pins still hold. */
+  readonly erasedIndex: () => LogIndex
   /** Payload bytes appended so far. */
   readonly appendedBytes: () => number
   /**
@@ -67,11 +69,12 @@ export const run = Effect.fnUntraced(function*(options: {
     }
   )
 
-  const compactTo = Effect.fnUntraced(function*(wanted: LogIndex) {
+  /** After a seal, the log can drop entries that it has kept at an earlier call. */
+  const compactTo = Effect.fnUntraced(function*(wanted: LogIndex, isSealed = false) {
     const index = Math.min(wanted, pinnedIndex(yield* hasRoom))
-    if (index <= compactedIndex) return
-    compactedIndex = index
-    onCompact(index)
+    if (index <= compactedIndex && !isSealed) return
+    compactedIndex = Math.max(compactedIndex, index)
+    onCompact(compactedIndex)
     const { previousIndex } = yield* logStore.compact(index)
     mailbox.complete({ _tag: "Compacted", index: previousIndex })
   })
@@ -87,7 +90,9 @@ export const run = Effect.fnUntraced(function*(options: {
       flushedIndex = base.index
     }
     const time = now({ clock })
-    const due = appendedBytes() - flushedBytes >= compactAfterBytes || time - flushedAt >= Limits.compactAfterMillis
+    const erasedIndex = options.erasedIndex()
+    const due = appendedBytes() - flushedBytes >= compactAfterBytes || time - flushedAt >= Limits.compactAfterMillis ||
+      flushedIndex < erasedIndex
     const index = applier.head().index
     if (due && index !== flushedIndex) {
       flushedBytes = appendedBytes()
@@ -98,6 +103,7 @@ export const run = Effect.fnUntraced(function*(options: {
       if (applier.base() !== base) return
       if (isFlushed) flushedIndex = index
     }
+    if (erasedIndex > 0) yield* compactTo(Math.min(flushedIndex, erasedIndex), true)
     let tail = trailingEntries
     yield* compactTo(flushedIndex - tail)
     while (tail > 0 && (yield* logStore.sizeBytes) > logBytesMax) {

@@ -62,7 +62,7 @@ export class MemoryLog {
     return this.notesSnapshots ? { ...service, pendingSnapshot } : service
   }
 
-  private whole(): Required<Omit<LogStore.LogStore["Service"], "check">> {
+  private whole(): Required<Omit<LogStore.LogStore["Service"], "check" | "seal">> {
     return {
       recovered: this.recovered(),
       write: (writes) =>

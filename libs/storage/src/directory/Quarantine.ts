@@ -38,3 +38,7 @@ export const move = Effect.fnUntraced(function*(
   }
   yield* Effect.forEach([target, aside, directory], disk.syncDirectory, { discard: true })
 })
+
+/** Durably deletes all that was moved to `damaged/` in `directory`. */
+export const remove = (directory: string): Effect.Effect<void, DiskError, Disk> =>
+  Disk.use((disk) => Effect.andThen(disk.remove(`${directory}/${directoryName}`), disk.syncDirectory(directory)))

@@ -122,6 +122,21 @@ export const make: (
     // A failure is stored in `failure`, and the next call returns it.
     yield* Effect.forkScoped(Effect.ignore(idleMarks.run(exclusive, commit([]))))
 
+    const whileSound = <A>(effect: () => Effect.Effect<A, DiskError>): Effect.Effect<A, LogStore.LogStoreError> =>
+      exclusive(Effect.suspend(() => failure !== undefined ? Effect.fail(failure) : Effect.catch(effect(), poison)))
+
+    const seal = whileSound(() => {
+      const { number } = segments.at(-1)!
+      // `compact` removes no segment that has only replaced entries, unless it removes a later one too.
+      const isGone = whileSound(() =>
+        Effect.flatMap(
+          dropSegments(disk, segments, shape),
+          () => segments[0]!.number <= number ? Effect.succeed(false) : Effect.as(disk.syncDirectory(directory), true)
+        )
+      )
+      return Effect.as(Effect.andThen(see, writer.begin()), { index: shape.lastIndex, isGone })
+    })
+
     const recovered: LogStore.Recovered = {
       hardState: shape.hardState,
       previousIndex: shape.previousIndex,
@@ -159,11 +174,8 @@ export const make: (
           )
         })),
       sizeBytes: Effect.sync(() => segments.reduce((bytes, segment) => bytes + segment.bytes, 0)),
-      check: exclusive(
-        Effect.suspend(() =>
-          failure !== undefined ? Effect.fail(failure) : Effect.catch(Effect.andThen(see, writer.probe()), poison)
-        )
-      ),
+      seal,
+      check: whileSound(() => Effect.andThen(see, writer.probe())),
       pendingSnapshot
     })
   }

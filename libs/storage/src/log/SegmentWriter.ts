@@ -58,9 +58,34 @@ export class SegmentWriter {
   /** Starts a segment if there is none, or if `changes` do not fit into the current one. */
   makeRoom(changes: ReadonlyArray<Change>): Effect.Effect<void, DiskError> | undefined {
     const active = this.#active
-    if (active === undefined) return this.#begin()
+    if (active === undefined) return this.begin()
     const end = active.bytes + encodedBytes(changes)
-    return end > this.#options.segmentBytes && active.bytes > active.headerBytes ? this.#begin() : undefined
+    return end > this.#options.segmentBytes && active.bytes > active.headerBytes ? this.begin() : undefined
+  }
+
+  /** Starts a new segment. */
+  begin(): Effect.Effect<void, DiskError> {
+    const previous = this.#active
+    const { hardState, lastIndex, lastTerm, previousIndex, previousTerm } = this.#shape
+    const number = (previous?.number ?? 0) + 1
+    const path = `${this.#options.directory}/${LogFormat.fileName(number)}`
+    const self = this
+    return Effect.gen(function*() {
+      const salt = yield* Random.nextIntBetween(0, 0xffff_ffff)
+      const header = LogFormat.encodeHeader({
+        number,
+        salt,
+        previousBytes: previous?.bytes ?? 0,
+        lastIndex,
+        lastTerm,
+        startIndex: previousIndex,
+        startTerm: previousTerm,
+        hardState
+      })
+      yield* Effect.provideService(AtomicFile.write(path, header), Disk, self.#disk)
+      const file = yield* self.#disk.open(path, { access: "write", durableWrites: true })
+      self.#segments.push(new Segment({ number, path, salt, headerBytes: header.length, file }))
+    })
   }
 
   /**
@@ -164,29 +189,5 @@ export class SegmentWriter {
         writer.position(LogFormat.RecordType.Start, change.index, change.term)
         return this.#shape.compact(change.index, change.term)
     }
-  }
-
-  #begin(): Effect.Effect<void, DiskError> {
-    const previous = this.#active
-    const { hardState, lastIndex, lastTerm, previousIndex, previousTerm } = this.#shape
-    const number = (previous?.number ?? 0) + 1
-    const path = `${this.#options.directory}/${LogFormat.fileName(number)}`
-    const self = this
-    return Effect.gen(function*() {
-      const salt = yield* Random.nextIntBetween(0, 0xffff_ffff)
-      const header = LogFormat.encodeHeader({
-        number,
-        salt,
-        previousBytes: previous?.bytes ?? 0,
-        lastIndex,
-        lastTerm,
-        startIndex: previousIndex,
-        startTerm: previousTerm,
-        hardState
-      })
-      yield* Effect.provideService(AtomicFile.write(path, header), Disk, self.#disk)
-      const file = yield* self.#disk.open(path, { access: "write", durableWrites: true })
-      self.#segments.push(new Segment({ number, path, salt, headerBytes: header.length, file }))
-    })
   }
 }

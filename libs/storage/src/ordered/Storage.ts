@@ -96,6 +96,11 @@ export class Storage extends Context.Service<Storage, Reader & {
    * its own time. Some of the space may follow after the call. With `isThorough`, it frees all that it can at once, whatever that costs.
    */
   readonly reclaim?: (from: Uint8Array, to: Uint8Array, isThorough?: boolean) => Effect.Effect<void, StorageError>
+  /**
+   * Optional: returns when no file has a row that was removed or overwritten before the call. It waits for snapshots that are
+   * open. Reads and writes continue meanwhile. A storage without files needs none.
+   */
+  readonly erase?: Effect.Effect<void, StorageError>
   /** Size on disk, or an estimate of the size in memory. */
   readonly sizeBytes: Effect.Effect<number, StorageError>
 }>()("@dkv/storage/Storage") {}

@@ -18,6 +18,8 @@ export interface Guard {
   readonly ifWhole: Effect.Effect<void, StorageError>
   /** The same, but it first looks whether the directory is still in its place. */
   readonly ifInPlace: Effect.Effect<void, StorageError>
+  /** Counts as a failed check. */
+  readonly fail: (error: StorageError) => void
   /** Checks the files until one is lost. */
   readonly run: Effect.Effect<never, StorageError>
 }
@@ -64,6 +66,7 @@ export const make = (directory: string, lock: File, pointer: string, current: ()
   )
   return {
     ifWhole,
+    fail: (error) => void (fault ??= error),
     ifInPlace: Effect.andThen(Effect.orElseSucceed(checkPlace, () => true), ifWhole),
     run: Effect.forever(
       Effect.all([check, ifWhole, Effect.suspend(() => Effect.sleep(isSuspect ? againMillis : checkMillis))])

@@ -10,13 +10,14 @@
  * first start; otherwise it is damage.
  */
 import { IgnoredFiles, MemoryShare } from "@dkv/base"
-import { Effect, Latch, Layer, Option, type Scope, Semaphore } from "effect"
+import { Effect, Latch, Layer, Option, Schedule, type Scope, Semaphore } from "effect"
 import * as AtomicFile from "../disk/AtomicFile.ts"
 import { Disk } from "../disk/Disk.ts"
 import * as Limits from "../Limits.ts"
 import * as NodeDisk from "../disk/NodeDisk.ts"
 import * as Binding from "./RocksDbBinding.ts"
 import { compact } from "./RocksDbCompaction.ts"
+import { RocksDbCopy } from "./RocksDbCopy.ts"
 import { fromDisk } from "./RocksDbError.ts"
 import { exclusive, ofFile } from "./RocksDbDiagnosis.ts"
 import * as Garbage from "./RocksDbGarbage.ts"
@@ -24,7 +25,15 @@ import * as Guard from "./RocksDbGuard.ts"
 import * as Handle from "./RocksDbHandle.ts"
 import * as RocksDbMetrics from "./RocksDbMetrics.ts"
 import * as RocksDbTextLog from "./RocksDbTextLog.ts"
-import { type Reader, type Replacement, type Row, type ScanOptions, Storage, StorageError } from "../ordered/Storage.ts"
+import {
+  type Reader,
+  type Replacement,
+  type Row,
+  type ScanOptions,
+  Storage,
+  StorageError,
+  type Write
+} from "../ordered/Storage.ts"
 
 export interface Options {
   /**
@@ -46,6 +55,9 @@ export interface Options {
 /** A scan of a few small rows holds a thread about as long as one `get`. So more of those run at a time than `Limits.scansMax`. */
 const shortScansMax = 32
 const isShort = ({ limit, rowBytesMax = Infinity }: ScanOptions): boolean => limit <= 32 && rowBytesMax <= 128 * 1024
+
+/** The pause between two looks for databases that readers still use. */
+const retiredCheckMillis = 100
 
 const onWindows = "Windows is not supported: dkv cannot sync directories there, so a power cut can lose data. " +
   "For data that matters, run dkv in WSL 2 or in a container"
@@ -227,7 +239,8 @@ export const make = Effect.fnUntraced(function*(options: Options): Effect.fn.Ret
     return reader(() => (held ? { handle, db } : undefined))
   })
 
-  const replace = Effect.gen(function*() {
+  /** A new database, which is removed when the scope closes without `commit`. */
+  const openNext = Effect.gen(function*() {
     if (!isOpen) return yield* closed
     const number = ++lastNumber
     let state: "building" | "pointing" | "over" = "building"
@@ -268,11 +281,44 @@ export const make = Effect.fnUntraced(function*(options: Options): Effect.fn.Ret
       )
     })
     return {
-      put: (rows: Parameters<Replacement["put"]>[0]) =>
-        whileBuilding(Effect.uninterruptible(Handle.writeRows(handle, rows))),
-      commit: whileBuilding(Effect.uninterruptible(commit))
+      handle,
+      put: (rows: ReadonlyArray<Row>) => whileBuilding(Effect.uninterruptible(Handle.writeRows(handle, rows))),
+      commit: whileBuilding(Effect.uninterruptible(commit)),
+      isInDoubt: () => state === "pointing"
     }
   })
+
+  const replace = Effect.map(
+    openNext,
+    ({ commit, put }): Replacement => ({ put, commit: writes.withPermit(commit) })
+  )
+
+  let copy: RocksDbCopy | undefined
+  const useCopy = (next: RocksDbCopy | undefined) => writes.withPermit(Effect.sync(() => void (copy = next)))
+  const rewrites = yield* Semaphore.make(1)
+  const rewrite = Effect.gen(function*() {
+    const next = yield* openNext
+    const source = current
+    // So it is removed at the end of the scope, and not while writes wait for the commit.
+    yield* Handle.enter(source)
+    const mine = new RocksDbCopy(source, next.handle)
+    yield* Effect.acquireRelease(useCopy(mine), () => useCopy(undefined))
+    yield* mine.run(writes)
+    // Writes wait for the flush of the commit, which is short after this one.
+    yield* Effect.uninterruptible(Handle.flush(next.handle))
+    const commit = Effect.andThen(Effect.all([guard.ifInPlace, mine.check]), () => {
+      copy = undefined
+      // The next start may open the copy, so no write may go only to the old database.
+      return Effect.tapError(next.commit, (error) => Effect.sync(() => next.isInDoubt() && guard.fail(error)))
+    })
+    yield* Effect.uninterruptible(writes.withPermit(commit))
+  }).pipe(Effect.scoped, rewrites.withPermit)
+
+  /** A snapshot keeps its database after a replacement. */
+  const onlyCurrent = Effect.repeat(Effect.map(disk.list(directory), (names) => names.filter(isDatabaseName)), {
+    until: (names) => names.length === 1,
+    schedule: Schedule.spaced(retiredCheckMillis)
+  }).pipe(Effect.andThen(disk.syncDirectory(directory)), Effect.mapError(fromDisk))
 
   const whileOpen = <A>(effect: () => Effect.Effect<A, StorageError>): Effect.Effect<A, StorageError> =>
     Effect.suspend(() => (isOpen ? effect() : closed))
@@ -286,18 +332,22 @@ export const make = Effect.fnUntraced(function*(options: Options): Effect.fn.Ret
   const compacted = Latch.makeUnsafe()
   yield* Effect.forkScoped(Garbage.regularly(collect(false), compacted))
 
+  const write = (batch: ReadonlyArray<Write>) => {
+    const follower = copy
+    const written = Effect.andThen(guard.ifWhole, Handle.write(current, batch))
+    return follower === undefined ? written : Effect.andThen(written, follower.follow(batch))
+  }
+
   return Storage.of({
     ...reader(() => ({ handle: current, db: current.db })),
-    write: (batch) =>
-      Effect.uninterruptible(
-        writes.withPermit(whileOpen(() => Effect.andThen(guard.ifWhole, Handle.write(current, batch))))
-      ),
+    write: (batch) => Effect.uninterruptible(writes.withPermit(whileOpen(() => write(batch)))),
     flush: inPlace(() => Effect.uninterruptible(Handle.flush(current))),
     sync: inPlace(() => Effect.uninterruptible(Handle.sync(current))),
     snapshot,
     replace,
     reclaim: (from, to, isThorough = false) =>
       Effect.andThen(inPlace(() => compact(current, from, to)), isThorough ? collect(true) : compacted.open),
+    erase: Effect.andThen(inPlace(() => rewrite), onlyCurrent),
     sizeBytes: whileOpen(() => {
       const { db } = current
       return Handle.duringPromise(current, () => Handle.approximateBytes(db))

@@ -384,3 +384,33 @@ const covers = (expected: Model, found: Model): boolean => {
   return skip >= 0 && skip <= expected.entries.length / 2 + 1 &&
     expected.entries.slice(skip).join() === found.entries.join()
 }
+
+describe("a sealed log", () => {
+  it.effect("has no file of before once its entries are compacted, and goes on after a restart", () =>
+    Effect.gen(function*() {
+      const { disk } = yield* MemoryDisk.make
+      yield* withLog(
+        disk,
+        Effect.fnUntraced(function*(log) {
+          yield* log.write([append(1, 3, 1)])
+          const { index, isGone } = yield* log.seal!
+          yield* log.compact(index - 1)
+          assert.isFalse(yield* isGone)
+          yield* log.compact(index)
+          assert.isTrue(yield* isGone)
+        })
+      )
+      assert.notInclude((yield* disk.list("/log")).map((name) => `/log/${name}`), path)
+      yield* withLog(disk, (log) => log.write([append(4, 4, 1)]))
+      assert.lengthOf(yield* withLog(disk, dump), 1)
+    }))
+
+  it.effect("removes a file whose entries a snapshot has replaced", () =>
+    Effect.gen(function*() {
+      const { disk } = yield* MemoryDisk.make
+      const log = yield* openLog(disk)
+      yield* log.write([append(1, 3, 1), { _tag: "Reset", index: 9, term: 1 }])
+      assert.isTrue(yield* (yield* log.seal!).isGone)
+      assert.notInclude((yield* disk.list("/log")).map((name) => `/log/${name}`), path)
+    }))
+})
