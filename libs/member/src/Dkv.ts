@@ -80,8 +80,9 @@ export const layer = <E, R>(
       WaitingMember.withoutCluster(full, self),
       usualMillis
     )
+    const hasFounded = Option.isSome(self.record().founding) && !self.record().hasLog
     const store = yield* during(Layer.build(layerStore(full, parts, self)), WaitingMember.opening(full, self))
-    return Layer.effect(Dkv, run(full, self)).pipe(
+    return Layer.effect(Dkv, run(full, self, hasFounded)).pipe(
       Layer.provideMerge(ClientSide.layer(full, self, { ...parts, clientPort })),
       Layer.provideMerge(Layer.succeedContext(store))
     )
@@ -131,7 +132,11 @@ const layerStore = <E, R>(
   return Layer.provideMerge(kv, MemberSupervisor.layer(options, parts, self))
 }
 
-const run = Effect.fnUntraced(function*(options: MemberOptions.FullOptions, self: MemberIdentity.MemberIdentity) {
+const run = Effect.fnUntraced(function*(
+  options: MemberOptions.FullOptions,
+  self: MemberIdentity.MemberIdentity,
+  hasFounded: boolean
+) {
   const node = yield* RaftNode.RaftNode
   yield* Effect.addFinalizer(() => handOver(node, options.electionTimeoutMillis))
   yield* DisableAuth.start(self, options.disableAuth === true)
@@ -141,6 +146,7 @@ const run = Effect.fnUntraced(function*(options: MemberOptions.FullOptions, self
       return node.id
     },
     clusterId: Option.getOrElse(self.record().clusterId, () => ""),
+    hasFounded,
     status: node.status,
     fenced: Effect.sync(() => Option.fromUndefinedOr(self.fenced())),
     stopped: node.stopped

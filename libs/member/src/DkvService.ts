@@ -7,6 +7,8 @@ export class Dkv extends Context.Service<Dkv, {
   /** 16 hex digits. Changes when the member is rebuilt. */
   readonly memberId: string
   readonly clusterId: string
+  /** Whether this start has founded the cluster, whose store was empty then. */
+  readonly hasFounded: boolean
   readonly status: Effect.Effect<RaftNode.Status>
   /**
    * The reason why the member is fenced: its data is damaged, and it is being rebuilt or waits for that. A fenced

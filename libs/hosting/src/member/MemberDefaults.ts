@@ -15,11 +15,12 @@ export interface MemberDefaults extends MemberConfig.MemberConfig {
 }
 
 export const read = Effect.fnUntraced(function*(
-  { dataDirectory, memoryBytes, port = MemberConfig.defaultPeerPort }: Directory
+  { dataDirectory, memoryBytes, onBackup, port = MemberConfig.defaultPeerPort }: Directory
 ): Effect.fn.Return<MemberDefaults, ActorsError | Config.ConfigError | MemberConfig.MemberConfigError> {
   const typed: Partial<Record<MemberSettings.SettingKey, MemberConfig.Typed>> = {
     dataDir: { text: dataDirectory, from: "dataDirectory" },
     logLevel: { text: "warn", from: "the default" },
+    ...onBackup !== undefined && { backupInterval: { text: "1h", from: "onBackup" } },
     ...memoryBytes !== undefined && { memory: { text: String(memoryBytes), from: "memory" } }
   }
   for (const key of MemberSettings.keys) {

@@ -11,22 +11,10 @@ import {
   SingleMemberCheck
 } from "@dkv/member/internal/start"
 import { ActorsError } from "@dkv/runtime"
-import { ClusterTls, Limits, Options } from "@dkv/runtime/internal"
+import { ClusterTls, Limits } from "@dkv/runtime/internal"
 import type { Directory, Durable } from "@dkv/runtime/internal"
 import type { UserToken } from "@dkv/tls/internal"
-import {
-  type Config,
-  Console,
-  Context,
-  Effect,
-  Exit,
-  Fiber,
-  Layer,
-  type LogLevel,
-  References,
-  Scope,
-  String
-} from "effect"
+import { Console, Context, Effect, Exit, Fiber, Layer, type LogLevel, References, Scope, String } from "effect"
 import * as Path from "node:path"
 import * as Rest from "../rest.ts"
 import * as ConsoleLink from "./ConsoleLink.ts"
@@ -67,6 +55,7 @@ export const open: Durable.OpenMember = Effect.fnUntraced(
     if (!isListed) yield* SingleMemberCheck.checkStarted(config, configuration)
     const isAlone = others.length === 0 && configuration.voters.length <= 1
     yield* say(config, greeting(config, isAlone, OpenPorts.clientsNeedToken(config) ? token : undefined))
+    if (member.hasFounded) yield* say(config, "this start has made a new, empty store")
     if (directory.onBackup !== undefined) yield* offerBackups(config, member.clusterId, directory.onBackup)
     const { listenPeerAddress, peerAddress } = config
     return {
@@ -89,15 +78,10 @@ const offerBackups = Effect.fnUntraced(function*(
   { backupDirectory, backupInterval, dataDirectory, name }: MemberConfig.MemberConfig,
   clusterId: string,
   hook: BackupHook.Hook
-): Effect.fn.Return<void, Config.ConfigError, Scope.Scope> {
-  if (backupInterval !== undefined) {
-    const path = Path.resolve(backupDirectory ?? BackupNames.defaultDirectory(dataDirectory))
-    yield* Effect.forkScoped(BackupHook.run({ path, member: name, clusterId }, hook))
-  } else if ((yield* Options.variable("DKV_BACKUP_INTERVAL")) === undefined) {
-    yield* Effect.logWarning(
-      "onBackup is never called without DKV_BACKUP_INTERVAL: set it to 1h, or to 0 for no backups"
-    )
-  }
+): Effect.fn.Return<void, never, Scope.Scope> {
+  if (backupInterval === undefined) return
+  const path = Path.resolve(backupDirectory ?? BackupNames.defaultDirectory(dataDirectory))
+  yield* Effect.forkScoped(BackupHook.run({ path, member: name, clusterId }, hook))
 })
 
 /** The standard output belongs to the program. */

@@ -69,7 +69,8 @@ it.concurrent(
     await client.close()
     expect(await second.ask("block")).toBe("2")
     expect(second.log()).toMatch(new RegExp(`^dkv: console at http://${endpoints}/ui/#token=\\w+, data in .*data\n`))
-    expect(second.log()).not.toMatch(/INFO|\blease/)
+    expect(first.log()).toContain("dkv: this start has made a new, empty store")
+    expect(second.log()).not.toMatch(/INFO|\blease|new, empty/)
     const actors = [Counter]
     await expect(serve({ actors, port, dataDirectory: join(cwd, "other") })).rejects.toThrow(
       /is taken .* the option port/

@@ -150,7 +150,7 @@ const act = Effect.fnUntraced(function*(self: MemberIdentity, decision: Decision
       const { configuration, pending } = decision
       const clusterId = yield* MemberId.make
       const names = configuration.members.map((member) => member.name).join(", ")
-      yield* Effect.logInfo(`all agree: founding cluster ${clusterId} of ${names}`)
+      yield* Effect.logInfo(`all agree: founding cluster ${clusterId} of ${names}, with a new, empty store`)
       yield* self.initialise({ clusterId, founding: Option.some(configuration), pending, contacts: [] })
       return true
     }

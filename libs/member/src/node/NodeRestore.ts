@@ -9,6 +9,7 @@ import * as ArchiveRestore from "../backup/ArchiveRestore.ts"
 import * as Replay from "../archive/Replay.ts"
 import * as DirectoryOwner from "./directory/DirectoryOwner.ts"
 import * as DkvNode from "./DkvNode.ts"
+import * as FormerBackups from "./FormerBackups.ts"
 import * as MemberId from "../identity/MemberId.ts"
 import { MemberRecord } from "../identity/MemberRecord.ts"
 import { fileName, restoringName } from "./MemberRecordFile.ts"
@@ -48,6 +49,7 @@ export const run = Effect.fnUntraced(
       })
     }
     const about = yield* read(() => Effect.void)
+    yield* FormerBackups.check(file, about)
     const clusterId = yield* into(options.dataDirectory, (parts) => Restore.run(parts, full, read))
     return { about, clusterId } satisfies Restored
   }

@@ -239,6 +239,20 @@ describe("a backup", () => {
       assert.notInclude(Fs.readdirSync(dataDirectory), MemberRecordFile.restoringName)
     }))
 
+  it.live("of a new store is not restored in place of the backups of a lost one", () =>
+    Effect.gen(function*() {
+      const path = yield* Effect.provide(saved, TestClock.layer())
+      const directory = Path.dirname(path)
+      const newest = `${directory}/dkv-0-000001-2030-01-02T000000Z-bb-abc.dkv`
+      for (const copy of [newest, `${directory}/dkv-0-000007-2030-01-01T000000Z-aa-abc.dkv`]) Fs.cpSync(path, copy)
+      const restored = NodeRestore.run(newest, { name: "dkv-0", dataDirectory: `${directory}/data` })
+      assert.match(
+        (yield* Effect.flip(Effect.provide(restored, NodeFileSystem.layer))).message,
+        /began empty.*-000007-/
+      )
+      assert.isFalse(Fs.existsSync(`${directory}/data`))
+    }))
+
   it.live("is restored into a data directory that holds only backups", () =>
     Effect.gen(function*() {
       const path = yield* Effect.provide(saved, TestClock.layer())

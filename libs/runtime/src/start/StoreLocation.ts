@@ -22,7 +22,7 @@ export interface DurableOptions extends RemoteOptions, Partial<Options> {
   /** The port of that member on loopback, for the console, the REST API and `dkvctl`. Default 2380. */
   readonly port?: number | undefined
   /**
-   * Gets each backup that this member saves by `DKV_BACKUP_INTERVAL`, one at a time. The file stays at `path` until the returned promise
+   * Turns backups on, each hour or by `DKV_BACKUP_INTERVAL`, and gets them one at a time. The file stays at `path` until the returned promise
    * settles. After a failure, the hook is called again. `signal` aborts when the application closes, or after an hour.
    */
   readonly onBackup?:

@@ -61,7 +61,7 @@ export const run = Effect.fnUntraced(function*(
       yield* Vitals.report("runner", () => ({ runnerMissingMillis: Math.floor(now() - runnerReadyAt) }))
     }
     let { memberId } = dkv
-    post({ _tag: "Ready", name: dkv.name, memberId, clusterId: dkv.clusterId })
+    post({ _tag: "Ready", name: dkv.name, memberId, clusterId: dkv.clusterId, hasFounded: dkv.hasFounded })
     const reportId = Effect.sync(() => {
       if (dkv.memberId === memberId) return
       memberId = dkv.memberId

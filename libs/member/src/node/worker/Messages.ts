@@ -35,7 +35,13 @@ export type ToMember =
   | { readonly _tag: "Stop" }
 
 export type ToProgram =
-  | { readonly _tag: "Ready"; readonly name: string; readonly memberId: string; readonly clusterId: string }
+  | {
+    readonly _tag: "Ready"
+    readonly name: string
+    readonly memberId: string
+    readonly clusterId: string
+    readonly hasFounded: boolean
+  }
   | { readonly _tag: "Pong" }
   | { readonly _tag: "NewId"; readonly memberId: string }
   | Packet

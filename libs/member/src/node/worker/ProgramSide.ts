@@ -55,7 +55,7 @@ const start = Effect.fnUntraced(function*(
   const run = Effect.runForkWith(yield* Effect.context<never>())
   const logLevel = yield* References.MinimumLogLevel
   const sections = (yield* RestSection.Sources).flatMap(({ module }) => module ?? [])
-  const ready = Deferred.makeUnsafe<Pick<Dkv["Service"], "name" | "clusterId">, Messages.StartError>()
+  const ready = Deferred.makeUnsafe<Pick<Dkv["Service"], "name" | "clusterId" | "hasFounded">, Messages.StartError>()
   const stopped = Deferred.makeUnsafe<never, MemberStopped>()
   const ended = Deferred.makeUnsafe<MemberStopped>()
   const questions: Array<Deferred.Deferred<Messages.Status>> = []
@@ -180,13 +180,14 @@ const start = Effect.fnUntraced(function*(
     post({ _tag: "AskStatus" })
     return Effect.raceFirst(Deferred.await(answer), Effect.flatMap(Deferred.await(ended), Effect.die))
   })
-  const { clusterId, name } = yield* Deferred.await(ready)
+  const { clusterId, hasFounded, name } = yield* Deferred.await(ready)
   const dkv = Dkv.of({
     name,
     get memberId() {
       return memberId
     },
     clusterId,
+    hasFounded,
     status: Effect.map(ask, ({ leader, status }) => ({ ...status, leader: Option.fromUndefinedOr(leader) })),
     fenced: Effect.map(ask, ({ fenced }) => Option.fromUndefinedOr(fenced)),
     stopped: Deferred.await(stopped)
