@@ -1,6 +1,7 @@
 /** The command `dkvctl` with its subcommands. */
 import { Command } from "effect/cli"
 import * as AlarmCommands from "./admin/AlarmCommands.ts"
+import { erase } from "./admin/EraseCommand.ts"
 import { hash } from "./admin/HashCommand.ts"
 import { backupList, backupSave, backupVerify } from "./admin/BackupCommands.ts"
 import * as CertCommands from "./cert/CertCommands.ts"
@@ -68,6 +69,7 @@ export const withGroups = (groups: readonly [Group<"actors">, Group<"workflows">
       LeaseCommands.list,
       LeaseCommands.revoke,
       compact,
+      erase,
       backupSave,
       backupList,
       backupVerify,

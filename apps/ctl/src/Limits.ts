@@ -35,6 +35,9 @@ export const statusConcurrency = 16
 /** Without `--timeout`, a member has this long for its hash, because it reads all keys. */
 export const hashMillis = 300_000
 
+/** Without `--timeout`, a member has this long for an erasure, because it copies its state. */
+export const eraseMillis = 30 * 60_000
+
 /** Without `--timeout`, `status` waits so long for a member that the cluster lists and the user has not given. */
 export const listedMemberMillis = 2000
 

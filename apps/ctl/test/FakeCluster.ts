@@ -217,6 +217,7 @@ export class FakeCluster {
     raiseAlarm: notFaked,
     disarmAlarm: notFaked,
     revision: this.answer(() => this.revision),
+    erase: notFaked,
     hash: (endpoint, hashedRevision) =>
       Effect.suspend(() => {
         const found = this.hashes.get(endpoint)

@@ -64,6 +64,7 @@ export const table: Table<Omit<Service, "backup" | "staleBackup" | "status">> = 
   follow: [{ range: Is.watched }, { ...watched, ...call }],
   compact: [{ revision: Is.nullable(Is.number), options }, call],
   alarms: [{ options }, call],
+  erase: [{ revision: Is.number, options }, call],
   skipTo: [{ revision: Is.number, options }, call],
   raiseAlarm: [{ alarm, options }, call],
   disarmAlarm: [{ alarm, options }, call],

@@ -200,6 +200,11 @@ export type Service = AccessCalls & {
    * revision.
    */
   readonly skipTo: (revision: number, options?: CallOptions) => Effect.Effect<number, ClientError>
+  /**
+   * Removes what was deleted or overwritten up to `revision` from the files of one member, the first that answers, and returns its
+   * name. It compacts the history, and copies the member's state, so it needs a long `timeout`. `dkvctl erase` does this for all members.
+   */
+  readonly erase: (revision: number, options?: CallOptions) => Effect.Effect<string, ClientError>
   /** The raised alarms, and an automatic one while the store is at its limit. */
   readonly alarms: (options?: CallOptions) => Effect.Effect<ReadonlyArray<Admin.AlarmView>, ClientError>
   /**

@@ -37,6 +37,7 @@ const ofService: Readonly<Record<keyof Service, Call>> = {
   alarms: (client) => client.alarms(),
   raiseAlarm: (client) => refused(client.raiseAlarm({ kind: "NoSpace", member: "none" })),
   disarmAlarm: (client) => client.disarmAlarm({ kind: "NoSpace" }),
+  erase: (client) => client.erase(1),
   skipTo: (client) => client.skipTo(1),
   hash: (client) => client.hash(),
   delete: (client) => client.delete("gone"),

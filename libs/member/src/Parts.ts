@@ -40,6 +40,8 @@ export interface Parts<E, R> {
    * take-over is refused.
    */
   readonly setLogAside?: (owner: string) => Effect.Effect<void, E, R>
+  /** Deletes all that was moved away, for an erasure. */
+  readonly removeSetAside?: Effect.Effect<void, { readonly message: string }>
   /**
    * Runs while log and state are open, and fails if their data is taken away. The member then stops. `saveRecord` writes
    * the present record again.

@@ -9,7 +9,11 @@ export interface Topic {
 }
 
 export const ofDkvctl: ReadonlyArray<Topic> = [
-  { file: "keys", title: "keys", words: ["get", "set", "delete", "range", "increment", "txn", "watch", "compact"] },
+  {
+    file: "keys",
+    title: "keys",
+    words: ["get", "set", "delete", "range", "increment", "txn", "watch", "compact", "erase"]
+  },
   { file: "leases", title: "leases, locks and elections", words: ["lease", "lock", "elect"] },
   { file: "backups", title: "backups and copies", words: ["backup", "export", "import", "mirror"] },
   { file: "members", title: "members and cluster settings", words: ["member", "leader", "cluster"] },

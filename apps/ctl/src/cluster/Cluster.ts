@@ -143,6 +143,8 @@ export class Cluster extends Context.Service<Cluster, {
   readonly revision: Effect.Effect<number, ClusterError>
   /** The hash of the member at one endpoint. */
   readonly hash: (endpoint: string, revision: number) => Effect.Effect<Admin.HashView, ClusterError>
+  /** Removes what was deleted up to a revision from the files of the member at one endpoint. Returns its name. */
+  readonly erase: (endpoint: string, revision: number) => Effect.Effect<string, ClusterError>
   /** The bytes of a backup of the whole store. */
   readonly backup: Stream.Stream<Uint8Array, ClusterError>
   /** The same from one member alone, also without a majority. */

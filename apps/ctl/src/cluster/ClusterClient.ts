@@ -124,6 +124,12 @@ export const layer = (settings: Settings): Layer.Layer<Cluster> =>
             endpoint,
             (client) => client.hash(revision)
           ),
+        erase: (endpoint, revision) =>
+          askAt(
+            { ...settings, timeoutMillis: givenMillis ?? Limits.eraseMillis },
+            endpoint,
+            (client) => client.erase(revision)
+          ),
         backup: download(client.backup),
         staleBackup: download(client.staleBackup),
         members: ask(waiting(client.members)),

@@ -1,7 +1,9 @@
-/** The commands for counters, many keys, alarms and hashes. */
+/** The commands for counters, many keys, alarms, hashes and erasure. */
+import { Admin } from "@dkv/protocol"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { FakeCluster, type } from "../FakeCluster.ts"
+import { ClusterError } from "../../src/cluster/Cluster.ts"
+import { FakeCluster, statusView, type } from "../FakeCluster.ts"
 import { dkvctl, member } from "../Programs.ts"
 
 const onMember = Effect.map(member, ({ cwd, endpoint }) => (line: string, input = "") =>
@@ -63,4 +65,30 @@ it.effect("hash fails if a member differs, or has not answered", () =>
     assert.match(yield* run, /^1: .*the members differ at revision 1/)
     cluster.hashes.set("localhost:3001", { name: "dkv-1", hash: "aa" })
     assert.strictEqual(yield* run, "0: ")
+  }))
+
+it.effect("erase begins with the leader, and succeeds only if all are done under that leader", () =>
+  Effect.gen(function*() {
+    const run = Effect.fnUntraced(function*(names: ReadonlyArray<string | undefined>, terms = [7, 7, 7, 7]) {
+      const { service, settings } = new FakeCluster()
+      const asked: Array<string> = []
+      const faked: typeof service = {
+        ...service,
+        status: () => Effect.sync(() => new Admin.StatusView({ ...statusView, term: terms.shift() ?? 7 })),
+        erase: (endpoint) => {
+          const name = names[Number(endpoint.at(-1))]
+          return Effect.andThen(
+            Effect.sync(() => asked.push(endpoint.slice(-1))),
+            name === undefined ? new ClusterError({ reason: "Failed", message: "no answer" }) : Effect.succeed(name)
+          )
+        }
+      }
+      const { error, exitCode } = yield* type({ service: faked, settings }, ["erase"])
+      return `${asked.join("")} ${exitCode}: ${error}`
+    })
+    assert.strictEqual(yield* run(["dkv-0", "dkv-1"]), "01 0: ")
+    assert.match(yield* run([undefined, "dkv-1"]), /^0 1: .*the leader dkv-0 is not done/)
+    assert.match(yield* run(["dkv-0", undefined]), /^01 1: .*dkv-1 may still have the data/)
+    assert.match(yield* run(["dkv-0", "dkv-0"]), /^01 1: .*dkv-1 may still have the data/)
+    assert.match(yield* run(["dkv-0", "dkv-1"], [7, 7, 7, 8]), /^01 1: .*the leader has changed/)
   }))

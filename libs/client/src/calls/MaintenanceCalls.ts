@@ -4,7 +4,8 @@ import { Option } from "effect"
 import type * as AdminCalls from "../admin/AdminCalls.ts"
 import type { Service } from "../ClientService.ts"
 
-export type MaintenanceCalls = Pick<Service, "compact" | "skipTo" | "alarms" | "raiseAlarm" | "disarmAlarm" | "hash">
+export type MaintenanceCalls = Pick<Service,
+  "compact" | "skipTo" | "erase" | "alarms" | "raiseAlarm" | "disarmAlarm" | "hash">
 
 export const make = (admin: AdminCalls.Ask): MaintenanceCalls => ({
   compact: (revision, options) =>
@@ -15,6 +16,8 @@ export const make = (admin: AdminCalls.Ask): MaintenanceCalls => ({
     ),
   skipTo: (revision, options) =>
     admin(true, options, (client, timeoutMillis) => client.SkipTo({ revision, timeoutMillis })),
+  erase: (revision, options) =>
+    admin(true, options, (client, timeoutMillis) => client.Erase({ revision, timeoutMillis })),
   alarms: (options) => admin(false, options, (client, timeoutMillis) => client.AlarmList({ timeoutMillis })),
   raiseAlarm: ({ kind, member = Admin.noMember }, options) =>
     admin(true, options, (client, timeoutMillis) => client.AlarmRaise({ alarm: { kind, member }, timeoutMillis })),

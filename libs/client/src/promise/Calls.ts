@@ -71,6 +71,7 @@ export const make = (
     observe: (name, options) => endless(Stream.provideService(Election.observe(name), Effects.Client, client), options),
     compact: (revision, options) => call(client.compact(revision, options), options),
     alarms: (options) => call(client.alarms(options), options),
+    erase: (revision, options) => call(client.erase(revision, options), options),
     skipTo: (revision, options) => call(client.skipTo(revision, options), options),
     raiseAlarm: (alarm, options) => call(client.raiseAlarm(alarm, options), options),
     disarmAlarm: (alarm, options) => call(client.disarmAlarm(alarm, options), options),

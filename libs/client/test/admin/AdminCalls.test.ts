@@ -128,7 +128,7 @@ describe("an admin call", () => {
 
 const accounts = ["AccessParts", "AccessChange", "Login", "LoginTicket", "Logout"] as const
 const leases = ["LeaseList", "LeaseLook", "LeaseRenew", "LeaseListWide", "LeaseLookWide", "LeaseRenewWide"] as const
-const maintenance = ["Compact", "SkipTo", "AlarmList", "AlarmRaise", "AlarmDisarm", "Hash"] as const
+const maintenance = ["Compact", "SkipTo", "Erase", "AlarmList", "AlarmRaise", "AlarmDisarm", "Hash"] as const
 const common = [
   ...accounts,
   "Backup",

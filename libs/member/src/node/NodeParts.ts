@@ -154,6 +154,7 @@ export const make = (options: Options): Parts<NodePartsError, never> => {
   let onLoss: (error: Storage.StorageError) => void = () => {}
   return {
     ...dataOf(options, (error) => onLoss(error)),
+    removeSetAside: Effect.provide(Quarantine.remove(options.dataDirectory), NodeDisk.layer),
     watchData: (saveRecord) =>
       Effect.raceFirst(
         Effect.provide(DirectoryWatch.run(options.dataDirectory, saveRecord), NodeDisk.layer),

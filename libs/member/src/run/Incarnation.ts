@@ -59,6 +59,7 @@ export const open = Effect.fnUntraced(
       heartbeatInterval: heartbeatMillis,
       repairState: Rebuild.addressesOf(self).length > 0,
       stateDamage: Queue.take(damage),
+      eraseOther: parts.removeSetAside,
       keepLevel,
       ...options.logMaxBytes === undefined ? {} : { compactAfterBytes: options.logMaxBytes },
       ...options.logRetainEntries === undefined ? {} : { trailingEntries: options.logRetainEntries }

@@ -155,6 +155,7 @@ const make = Effect.fnUntraced(function*<E, R>(options: FullOptions, parts: Part
     readBarrier: (callOptions) => asking((node) => node.readBarrier(callOptions)),
     changeMembership: (change, callOptions) => changing((node) => node.changeMembership(change, callOptions)),
     transferLeadership: (to, callOptions) => changing((node) => node.transferLeadership(to, callOptions)),
+    erase: asking((node) => node.erase!),
     status: Effect.suspend(() =>
       current === undefined ? Effect.succeed(fencedStatus(self.record().memberId, last)) : current.node.status
     ),

@@ -358,6 +358,8 @@ export const group = RpcGroup.make(
     success: Schema.Number,
     error: AdminError
   }),
+  /** Removes what was deleted up to `revision` from the files of the member that answers. Returns its name. */
+  Rpc.make("Erase", { payload: { revision: Schema.Number, timeoutMillis }, success: Schema.String, error: AdminError }),
   Rpc.make("AlarmList", { payload: { timeoutMillis }, success: Schema.Array(AlarmView), error: AdminError }),
   /** Returns false if the alarm was raised already. */
   Rpc.make("AlarmRaise", { payload: { alarm: Alarm, timeoutMillis }, success: Schema.Boolean, error: AdminError }),

@@ -45,6 +45,7 @@ export const maintenance: Table<Maintenance> = {
   compact: "root",
   skipTo: "root",
   freeSpace: "root",
+  erase: "root",
   alarms: "login",
   raiseAlarm: "root",
   disarm: "root",

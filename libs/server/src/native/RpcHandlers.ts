@@ -47,6 +47,7 @@ export const layer: Layer.Layer<
     Status: call(({ maintenance }) => maintenance.status()),
     Compact: call(({ maintenance }, { revision }) => maintenance.compact(revision)),
     SkipTo: call(({ maintenance }, { revision }) => maintenance.skipTo(revision)),
+    Erase: call(({ maintenance }, { revision }) => maintenance.erase(revision)),
     AlarmList: call(({ maintenance }) =>
       Effect.map(maintenance.alarms(), (alarms) => alarms.map((alarm) => new Admin.AlarmView(alarm)))
     ),

@@ -204,6 +204,7 @@ const ofRoot = ({ maintenance, members, users }: Calls): ReadonlyArray<Effect.Ef
   maintenance.settings({ historyRevisions: 1 }),
   maintenance.compact(Option.some(1)),
   maintenance.skipTo(1),
+  maintenance.erase(1),
   maintenance.raiseAlarm({ kind: "NoSpace", member: "0000000000000001" }),
   maintenance.disarm({ kind: "NoSpace", member: "0000000000000001" }),
   maintenance.hash(Option.none()),

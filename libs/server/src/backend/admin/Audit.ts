@@ -46,6 +46,7 @@ export const maintenance = (call: Call, calls: Unguarded<Maintenance>): Unguarde
       ? calls.settings(changes)
       : record(call, "change settings", changes, calls.settings(changes)),
   skipTo: (revision) => record(call, "skip revisions", { revision }, calls.skipTo(revision)),
+  erase: (revision) => record(call, "erase deleted data", { revision }, calls.erase(revision)),
   raiseAlarm: (alarm) => record(call, "raise alarm", ofAlarm(alarm), calls.raiseAlarm(alarm)),
   disarm: (alarm) => record(call, "disarm alarm", ofAlarm(alarm), calls.disarm(alarm))
 })

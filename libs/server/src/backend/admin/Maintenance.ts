@@ -24,6 +24,11 @@ export interface Maintenance {
   readonly skipTo: (revision: number) => Effect.Effect<number, BackendError>
   /** Returns when compacted revisions have left the disk of this member. With `rewrites`, it also rewrites all other rows. */
   readonly freeSpace: (rewrites: boolean) => Effect.Effect<void, BackendError>
+  /**
+   * Returns when the files of this member have nothing that was deleted or overwritten up to this revision. Only the steps
+   * that need a leader have the time limit of the call. Returns the name of the member.
+   */
+  readonly erase: (revision: number) => Effect.Effect<string, BackendError>
   /** The raised alarms, and an automatic one while the store is at its limit. */
   readonly alarms: () => Effect.Effect<ReadonlyArray<Kv.ListedAlarm>, BackendError>
   /** Stops puts until the alarm is disarmed. Returns false if it was raised already. */
@@ -54,6 +59,7 @@ export const make = (call: Call): Unguarded<Maintenance> => {
     }),
     skipTo: (revision) => skipTo(call, revision),
     freeSpace: (rewrites) => Effect.suspend(() => store.freeSpace({ rewrites, timeoutMillis })),
+    erase: (revision) => Effect.as(erase(call, revision), info.name),
     alarms: () => Effect.suspend(() => store.alarms.list({ timeoutMillis })),
     raiseAlarm: (alarm) => changed(() => store.alarms.raise(alarm, { timeoutMillis })),
     disarm: (alarm) => changed(() => store.alarms.disarm(alarm, { timeoutMillis })),
@@ -88,6 +94,22 @@ const skipTo = Effect.fnUntraced(function*(call: Call, revision: number) {
     newestRevision(store, within),
     ({ message }) => refuse("Unknown", `the revisions were skipped, but the newest one is not known: ${message}`)
   )
+})
+
+const erase = Effect.fnUntraced(function*(call: Call, revision: number) {
+  const { store } = call.shared
+  const node = yield* call.shared.node
+  const within = yield* begin(call)
+  const newest = yield* newestRevision(store, within)
+  if (!Number.isInteger(revision) || revision < 1 || revision > newest) {
+    return yield* refuse("RevisionInvalid", `${revision} is not a revision of this store: give one from 1 to ${newest}`)
+  }
+  // A compaction keeps the deletes of its own revision, with their keys. So it needs a later one.
+  yield* skipTo(call, revision + 1)
+  const result = yield* within((options) => store.compact(revision + 1, options))
+  if (result._tag !== "Compacted" && result.reason !== "Compacted") return yield* Effect.fail(result)
+  yield* within(({ timeoutMillis }) => node.readBarrier({ timeout: timeoutMillis }))
+  yield* node.erase ?? refuse("Unsupported", "this member cannot erase its files")
 })
 
 const settings = Effect.fnUntraced(function*(call: Call, changes: SettingsChanges) {
