@@ -11,12 +11,15 @@ export const packages = {
   etcd: "etcd-server",
   etcdctl: "etcd-client",
   h2load: "nghttp2-client",
+  initdb: "postgresql",
   minio: "conda-forge: minio-server",
   openssl: "openssl",
   perl: "perl-base",
+  postgres: "postgresql",
   prometheus: "prometheus",
   promtool: "prometheus",
   ps: "procps",
+  psql: "postgresql-client",
   script: "bsdutils",
   "systemd-analyze": "systemd"
 } as const
