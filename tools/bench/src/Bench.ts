@@ -22,6 +22,9 @@ import * as EtcdApiRow from "./rows/throughput/EtcdApiRow.ts"
 import * as FailoverRow from "./rows/raft/FailoverRow.ts"
 import * as FootprintRow from "./rows/actors/FootprintRow.ts"
 import * as GeneratorRow from "./rows/throughput/GeneratorRow.ts"
+import * as BackupCostRow from "./rows/backup/CostRow.ts"
+import * as BackupLossRow from "./rows/backup/LossRow.ts"
+import * as BackupRestoreRow from "./rows/backup/RestoreRow.ts"
 import * as GossipRow from "./rows/GossipRow.ts"
 import * as GrowthRow from "./rows/size/GrowthRow.ts"
 import * as GrpcRow from "./rows/throughput/GrpcRow.ts"
@@ -62,6 +65,9 @@ const runners: Readonly<Record<RowName, (options: Options) => Effect.Effect<Row,
     "failover": FailoverRow.run,
     "memory": MemoryRow.run,
     "keys": KeysRow.run,
+    "backup-cost": BackupCostRow.run,
+    "backup-loss": BackupLossRow.run,
+    "backup-restore": BackupRestoreRow.run,
     "growth": GrowthRow.run,
     "leases": LeasesRow.run,
     "watches": WatchesRow.run,

@@ -8,6 +8,8 @@ export const own: string = fileURLToPath(new URL("../../..", import.meta.url))
 
 export const memberOf = (checkout: string): string => `${checkout}/apps/node/bin/dkv.mjs`
 
+export const ctlOf = (checkout: string): string => `${checkout}/apps/ctl/bin/dkvctl.mjs`
+
 /** Each checkout has its own generator, so that its members get the load from its own client. */
 export const generatorOf = (checkout: string): string => `${checkout}/tools/bench/src/load/generate.ts`
 

@@ -241,3 +241,12 @@ export const customerRuns = 100
 export const queuedRuns = { few: 100, many: 100_000 }
 export const queuePlaces = 10
 export const queueFillMillis = 900_000
+
+/** The row backup-cost: the puts of one measurement, and the time that their upload gets. */
+export const backupCostPuts = 60_000
+export const uploadMillis = 1500
+
+/** The row backup-restore: a base of 1 GB, and the puts after it. */
+export const baseKeys = 1_000_000
+export const baseValueBytes = 1000
+export const replayedPuts = 500_000

@@ -23,6 +23,7 @@ export interface Setup {
   readonly program?: string
   /** `DKV_MEMORY` */
   readonly memory?: string
+  readonly variables?: Readonly<Record<string, string>>
 }
 
 export type Replicas = Effect.Success<ReturnType<typeof start>>
@@ -68,7 +69,8 @@ export const launch = Effect.fnUntraced(
           DKV_NAME: name,
           // The rivals ask for no login either.
           DKV_INSECURE: "true",
-          ...memory !== undefined && { DKV_MEMORY: memory }
+          ...memory !== undefined && { DKV_MEMORY: memory },
+          ...setup.variables
         },
         logFile: `${directory}/${name}.log`
       }).pipe(Scope.provide(scope))
