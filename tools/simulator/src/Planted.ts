@@ -738,7 +738,7 @@ export const planted: ReadonlyArray<Planted> = [
     name: "hash: read the newest revision",
     breaks: ["members have the same hash at a revision"],
     file: "libs/kv/src/service/StoreHash.ts",
-    find: "const details = { revision: hashedRevision }",
+    find: "const details = { revision }",
     replace: "const details = { revision: 0 }"
   },
   {

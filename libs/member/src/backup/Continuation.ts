@@ -3,7 +3,7 @@
  * over. Any other makes sure that no cluster has replaced its own.
  */
 import { MemberStopped } from "@dkv/raft"
-import { Clock, DateTime, Deferred, Effect, Option } from "effect"
+import { Clock, DateTime, Deferred, Effect, Option, Struct } from "effect"
 import * as Restore from "./Restore.ts"
 import type { DkvError } from "../DkvError.ts"
 import * as MemberId from "../identity/MemberId.ts"
@@ -102,7 +102,11 @@ const restore = Effect.fnUntraced(function*<E, R>(self: MemberIdentity, parts: D
   if (!own) return `another process has written to ${url} during the restore`
   yield* Deferred.succeed(
     self.initialised,
-    yield* self.update(({ isRestoring: _, ...rest }) => ({ ...rest, clusterId: record.clusterId, hasLog: true }))
+    yield* self.update((before) => ({
+      ...Struct.omit(before, ["isRestoring"]),
+      clusterId: record.clusterId,
+      hasLog: true
+    }))
   )
   yield* Effect.logWarning(
     `the store was restored from ${url}. Its last write is of ${
@@ -130,7 +134,7 @@ const takeOver = Effect.fnUntraced(function*(self: MemberIdentity, archive: Arch
     }
     if (!(yield* append(self, archive, end, continues))) return `another process has just written to ${url}`
   }
-  yield* self.update(({ continues: _, ...rest }) => rest)
+  yield* self.update(Struct.omit(["continues"]))
   return undefined
 })
 
@@ -180,7 +184,7 @@ const append = Effect.fnUntraced(function*(
 const discardPartial = Effect.fnUntraced(function*<E, R>(self: MemberIdentity, parts: Data<E, R>) {
   if (self.record().isRestoring !== true) return
   yield* parts.setAside(self.record().memberId)
-  yield* self.update(({ isRestoring: _, ...rest }) => rest)
+  yield* self.update(Struct.omit(["isRestoring"]))
 })
 
 const unreachable = ({ bucket }: Archive.Archive, { message }: Archive.Failure): string =>

@@ -8,6 +8,7 @@ import { Command, Kv, Outcome } from "@dkv/kv"
 import { type Entry, EntryKind, RaftNode } from "@dkv/raft"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Exit, Layer, Option, Stream } from "effect"
+import * as BackupChecks from "../../src/simulator/run/BackupChecks.ts"
 import * as FinalChecks from "../../src/simulator/run/FinalChecks.ts"
 import { MaintenanceLoad } from "../../src/simulator/loads/MaintenanceLoad.ts"
 import { Holders } from "../../src/simulator/model/Holders.ts"
@@ -380,6 +381,10 @@ const cases: { readonly [Rule in Rules.Rule]: Case } = {
     for (const level of [2, 3]) watch.applying(Names.idOf(level), [marked(1)], level)
     return watch.rules.violation
   },
+  "a backup catches up": madeUp(({ watch }) => BackupChecks.checkEnd(watch.rules, 3, 4)),
+  "a restore equals the history at a committed index": madeUp(({ watch }) => {
+    BackupChecks.checkKeys(watch.rules, 3, "one", "other")
+  }),
   "a watch ends only after a compaction": watching((receive, _, watcher) => {
     receive(3, put("k", 1))
     watcher.compacted()

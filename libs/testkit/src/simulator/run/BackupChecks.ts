@@ -1,10 +1,11 @@
 /** Restores the continuous backup of a run at several points, and compares each result with the commands that the members have applied. */
 import { KvReader, KvStateMachine } from "@dkv/kv"
-import { Archive, Replay } from "@dkv/member"
+import { type Archive, Replay } from "@dkv/member"
 import { KeyBounds } from "@dkv/protocol"
 import { ClusterLevel, Entry, EntryKind, StateMachine } from "@dkv/raft"
 import { MemoryStorage } from "@dkv/storage"
 import { Effect, Layer, Random } from "effect"
+import type { Rules } from "../rules/Rules.ts"
 import type { Watch } from "../rules/Watch.ts"
 
 const earlierPoints = 4
@@ -27,23 +28,27 @@ export const run = Effect.fnUntraced(
     const restore = (target: Replay.Target) =>
       inNewState(Effect.all({ reached: Replay.run(archive, end, target, member), keys: contents }))
     const whole = yield* restore({})
-    rules.check(
-      "a backup catches up",
-      whole.reached.revision >= revision,
-      () => `it ends at revision ${whole.reached.revision}, before ${revision}`
-    )
+    checkEnd(rules, whole.reached.revision, revision)
     const times = yield* Effect.replicateEffect(Random.nextBetween(end.bases[0]!.at, end.head.at), earlierPoints)
     for (const { keys, reached: { index } } of [whole, ...yield* Effect.forEach(times, (at) => restore({ at }))]) {
       const expected = yield* inNewState(Effect.andThen(applyUpTo(watch, index), contents))
-      rules.check(
-        "a restore equals the history at a committed index",
-        keys === expected,
-        () => `it differs at entry ${index}`
-      )
+      checkKeys(rules, index, keys, expected)
     }
     watch.events.add("bases of backups", end.bases.length)
   }
 )
+
+export const checkEnd = (rules: Rules, reached: number, revision: number): void => {
+  rules.check("a backup catches up", reached >= revision, () => `it ends at revision ${reached}, before ${revision}`)
+}
+
+export const checkKeys = (rules: Rules, index: number, keys: string, expected: string): void => {
+  rules.check(
+    "a restore equals the history at a committed index",
+    keys === expected,
+    () => `it differs at entry ${index}`
+  )
+}
 
 const inNewState = <A, E>(effect: Effect.Effect<A, E, StateMachine.StateMachine | KvReader>) =>
   Effect.provide(effect, Layer.fresh(Layer.provide(KvStateMachine.layer(), MemoryStorage.layer)))
