@@ -39,7 +39,9 @@ import * as Exits from "@dkv/workflows/journal/Exits"
 import { inRun } from "@dkv/workflows/steps/ActorSteps"
 import * as Steps from "@dkv/workflows/steps/Steps"
 import * as WaitSteps from "@dkv/workflows/steps/WaitSteps"
-import { randomUUID } from "node:crypto"
+import { TurnRandom } from "@dkv/workflows/body/TurnServices"
+import { fractionOf, uuidOf } from "@dkv/workflows/turns/Globals"
+import { hash, randomUUID } from "node:crypto"
 import type { Limit } from "./WorkflowSettings.ts"
 import { unlessRecorded } from "@dkv/workflows/body/InvalidTime"
 
@@ -157,13 +159,13 @@ export const wait = <Success extends Schema.Top, Error extends Schema.Top>(
   )
 
 /** A number from 0 to below 1, as a step. So a replay gets the same one. */
-export const random: Effect.Effect<number, never, InWorkflow> = Effect.suspend(() =>
-  step("random", Random.next, { success: Schema.Finite })
+export const random: Effect.Effect<number, never, InWorkflow> = Effect.withFiber(({ context }) =>
+  step("random", drawn(context, fractionOf, Random.next), { success: Schema.Finite })
 )
 
 /** A UUID of version 4, as a step. It cannot be guessed. */
-export const uuid: Effect.Effect<string, never, InWorkflow> = Effect.suspend(() =>
-  step("uuid", newUuid, { success: Schema.String })
+export const uuid: Effect.Effect<string, never, InWorkflow> = Effect.withFiber(({ context }) =>
+  step("uuid", drawn(context, uuidOf, newUuid), { success: Schema.String })
 )
 
 /** False in a run that has passed this point with code that lacked the marker, and otherwise true. The answer of a run never changes. */
@@ -206,6 +208,19 @@ export const continueWith = <Payload extends Workflow.AnyStructSchema>(
   )
 
 const mistake = (message: string): Effect.Effect<never> => Effect.die(new Error(message))
+
+/** The value comes from the seed of the run, so it is the same after a restore. A generator that the body has provided goes first. */
+const drawn = <A>(
+  body: Context.Context<never>,
+  ofBytes: (bytes: Buffer) => A,
+  otherwise: Effect.Effect<A>
+): Effect.Effect<A> =>
+  Task.Within.use((job) => {
+    const { seed } = job!.state.journal
+    return seed !== undefined && Context.get(body, Random.Random) instanceof TurnRandom
+      ? Effect.succeed(ofBytes(hash("sha256", `${seed}/${job!.key}`, "buffer")))
+      : otherwise
+  })
 
 /** A simulation has its own generator, and needs the same ids in each run of a seed. */
 const newUuid: Effect.Effect<string> = Effect.map(

@@ -23,6 +23,8 @@ export interface Faulty {
   readonly deleteDelay?: Effect.Effect<void>
   /** Holds up each change of the runners and locks that it sees. */
   readonly followDelay?: Effect.Effect<void>
+  /** `followDelay` is only for this prefix. */
+  readonly followed?: string
   readonly transport?: (sound: Transport.Transport) => Transport.Transport
 }
 
@@ -47,7 +49,7 @@ export const make = Effect.gen(function*() {
       entities ?? Layer.empty,
       Layer.effectContext(Runtime.make(checked, faulty.transport?.(transport) ?? transport))
     )
-    const { around = (commit) => commit, deleteDelay, followDelay, level, watchDelay } = faulty
+    const { around = (commit) => commit, deleteDelay, followDelay, followed, level, watchDelay } = faulty
     const context = yield* Layer.buildWithMemoMap(layer, yield* Layer.makeMemoMap, scope).pipe(
       Effect.provideService(Client.Client, {
         ...faulty.hasNoTunnels === true
@@ -56,7 +58,12 @@ export const make = Effect.gen(function*() {
         transact: (transaction, callOptions) => around(connected.client.transact(transaction, callOptions)),
         ...level && { status: Effect.map(connected.client.status, (status) => ({ ...status, level })) },
         ...deleteDelay && { delete: (key) => Effect.andThen(deleteDelay, connected.client.delete(key)) },
-        ...followDelay && { follow: (range) => Stream.tap(connected.client.follow(range), () => followDelay) },
+        ...followDelay && {
+          follow: (range) =>
+            followed === undefined || ("prefix" in range && range.prefix === followed)
+              ? Stream.tap(connected.client.follow(range), () => followDelay)
+              : connected.client.follow(range)
+        },
         ...watchDelay && { watch: (watched) => Stream.tap(connected.client.watch(watched), () => watchDelay) }
       })
     )

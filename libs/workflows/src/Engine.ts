@@ -44,6 +44,8 @@ export interface Parts extends StartWithOptions.Parts, Omit<Children.Parts, "rer
   readonly start: Start
   readonly offer: OfferedStart.Offer
   readonly subscribe: Subscribe
+  /** Gives a start its seed, by the secret that this process knows. */
+  readonly stamp: (start: Format.Row) => Format.Row
   readonly register: (definition: Definition) => Effect.Effect<void, never, Scope.Scope>
 }
 
@@ -141,10 +143,11 @@ export const make = (given: Parts): Engine => {
       })
       return discard ? executionId : result
     }
+    const stamped = parts.stamp(start)
     if (discard) {
       const plain: Effect.Effect<unknown, unknown> = transaction === undefined
-        ? Effect.flatMap(begin(parts, start), (found) => refuseOther(found, start, differs))
-        : RunRequests.start(parts, start, given?.mayDiffer === true ? undefined : FirstPayload.shapeOf(own, written))
+        ? Effect.flatMap(begin(parts, stamped), (found) => refuseOther(found, start, differs))
+        : RunRequests.start(parts, stamped, given?.mayDiffer === true ? undefined : FirstPayload.shapeOf(own, written))
       const key = given?.idempotencyKey
       const repeat = Effect.flatMap(
         orPersistenceError(RunRequests.find(store, envelope.address)),
@@ -158,7 +161,7 @@ export const make = (given: Parts): Engine => {
     }
     if (transaction !== undefined) return yield* Effect.die(waitsInTransaction(workflow))
     const { suspendedRetrySchedule: schedule } = options
-    const wait = call(parts, start, differs, schedule)
+    const wait = call(parts, stamped, differs, schedule)
     const { exit } = yield* schedule === undefined
       ? duplicates.share(`${workflow._tag}/${executionId}/${given?.mayDiffer ?? start.digest}`, wait)
       : wait

@@ -173,7 +173,7 @@ export const planted: ReadonlyArray<Planted> = [
     name: "keep the keys of steps when a workflow continues",
     breaks: [rules.money, rules.lost],
     file: "libs/workflows/src/core/State.ts",
-    find: "/${this.journal.head?.generation ?? 0}/",
+    find: "/${head?.generation ?? 0}/",
     replace: "/"
   },
   {

@@ -87,6 +87,22 @@ const progress = {
   stack: optional(String, "Where the program has thrown that error, or that of the last attempt. A list leaves it out")
 }
 
+const isHeld = optional(Boolean, "It has not finished, and a hold stops it")
+
+const Holds = List(
+  Struct({
+    name: optional(String, "That of the workflow. The hold of all runs and timers has none"),
+    sinceMillis: Finite,
+    isRestore: Boolean.annotate({ description: "dkv restore has begun it" })
+  }).annotate({ identifier: "WorkflowHold" })
+)
+
+const held = Struct({
+  prefix,
+  name: optional(Text, "The name of the workflow"),
+  all: optional(Boolean, "In place of the name: all runs and timers")
+}).annotate({ examples: [{ name: "Order" }] })
+
 const Workflow = Struct({
   name: String,
   id: String,
@@ -98,6 +114,7 @@ const Workflow = Struct({
     Struct({ step: String, attempts: Int, error: String }),
     "A step that has failed at least three times, and is still tried"
   ),
+  isHeld,
   ...progress
 }).annotate({ identifier: "Workflow" })
 
@@ -209,6 +226,7 @@ export const group = HttpApiGroup.make("actors").add(
       ...ofActors,
       runs: Schema.Record(Status, Int),
       failingRuns: optional(Int, "They also count under their status"),
+      holds: optionalKey(Holds),
       hasAllRuns: Boolean
     }),
     error
@@ -307,7 +325,8 @@ export const group = HttpApiGroup.make("actors").add(
           name: String,
           status: Status,
           count: Int,
-          failing: optional(Int, "How many of them are failing, if any")
+          failing: optional(Int, "How many of them are failing, if any"),
+          isHeld
         })
       )
     }),
@@ -377,6 +396,19 @@ export const group = HttpApiGroup.make("actors").add(
     success: Entries,
     error
   }).annotateMerge(about("Read a stream of a run", anyStream)),
+  HttpApiEndpoint.get("holds", "/actors/holds", { query: { prefix }, success: Struct({ holds: Holds }), error })
+    .annotateMerge(about("List the holds of workflows")),
+  HttpApiEndpoint.post("hold", "/actors/hold", { payload: held, success: Struct({ holds: Holds }), error })
+    .annotateMerge(
+      about(
+        "Hold the runs of a workflow, or all runs and timers",
+        "They accept starts and events, and begin no step. The answer has all holds."
+      )
+    ),
+  HttpApiEndpoint.post("release", "/actors/release", { payload: held, success: Struct({ holds: Holds }), error })
+    .annotateMerge(
+      about("End a hold", "With all, the holds of single workflows stay. The answer has the holds that are left.")
+    ),
   ...action(
     "signal",
     ["Send an event to a run"],

@@ -3,9 +3,10 @@ import { Client } from "@dkv/client"
 import { Status } from "@dkv/http2"
 import { Loopback } from "@dkv/protocol"
 import {
-  type AdminError,
+  AdminError,
   Application,
   Counts,
+  RunHolds,
   RunQueries,
   MessageLists,
   MessageRepairs,
@@ -89,6 +90,13 @@ export const make = (gateways: Gateways.Gateways["Service"]): RestSection.Sectio
         )
     )
 
+  const changeHold =
+    (change: typeof RunHolds.hold) => (request: Posted<{ readonly name?: string; readonly all?: boolean }>) =>
+      inApplication(request, request.payload, (store, { all = false, name }) =>
+        all === (name !== undefined)
+          ? Effect.fail(AdminError.of("Invalid", "give either the name of a workflow, or all: true"))
+          : Effect.map(change(store, name), (holds) => ({ holds })))
+
   return RestSection.make(group)({
     applications: (request) =>
       ApplicationSearch.candidates(request.calls).pipe(
@@ -163,6 +171,9 @@ export const make = (gateways: Gateways.Gateways["Service"]): RestSection.Sectio
         (store, query) =>
           StreamQueries.page(store, { ...query, kind: "workflow", type: query.name, name: query.stream }, query.limit)
       ),
+    holds: (request) => Effect.map(inApplication(request, request.query, RunHolds.list), (holds) => ({ holds })),
+    hold: changeHold(RunHolds.hold),
+    release: changeHold(RunHolds.release),
     signal: (request) => one(request, { ...request.payload, action: "signal" }),
     signalAll: (request) => many(request, { ...request.payload, action: "signal" }),
     resume: (request) => one(request, { action: "resume" }),

@@ -13,7 +13,9 @@ import type { Store } from "@dkv/shards/storage/Store"
 import type { Failure } from "./Application.ts"
 import * as Shards from "./Shards.ts"
 import * as ConsistentReads from "./ConsistentReads.ts"
+import * as RunHolds from "./runs/RunHolds.ts"
 import * as RunLists from "./runs/RunLists.ts"
+import type { Hold } from "./Views.ts"
 
 /** The actors that have a state, and the lengths of three lists of messages. */
 export type OfActors = Readonly<Record<"states" | "slow" | "blocked" | "failed", number>>
@@ -23,6 +25,8 @@ export interface Totals extends OfActors {
   readonly runs: Readonly<Record<Format.Status, number>>
   /** Those with a step that keeps failing. They also count under their status. */
   readonly failingRuns?: number
+  /** Missing if there is none. */
+  readonly holds?: ReadonlyArray<Hold>
   /** False for data of layout 1, until a runner has taken it over. Then `runs` lacks some. */
   readonly hasAllRuns: boolean
 }
@@ -56,8 +60,9 @@ export const totals = (store: Store): Effect.Effect<Totals, ClientError> => {
     failed: count(layout.allFinished("failed")),
     runs: runs as Effect.Effect<Totals["runs"], ClientError>,
     failingRuns: failingRuns(store),
+    holds: RunHolds.list(store),
     hasAllRuns: RunIndex.isComplete(store)
-  }, together)
+  }, together).pipe(Effect.map(({ holds, ...counts }) => ({ ...counts, ...holds.length > 0 && { holds } })))
 }
 
 export const failingRuns = ({ client, layout }: Store): Effect.Effect<number, ClientError> => {

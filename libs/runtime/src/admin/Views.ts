@@ -87,7 +87,18 @@ export interface Workflow extends Progress {
   readonly waitsFor?: string
   /** A step that has failed at least three times, and is still tried. */
   readonly failing?: { readonly step: string; readonly attempts: number; readonly error: string }
+  /** It has not finished, and a hold stops it. */
+  readonly isHeld?: boolean
   readonly startedMillis: number
+}
+
+/** The runs that it covers accept starts and events, and begin no step. */
+export interface Hold {
+  /** That of the workflow. The hold of all runs and timers has none. */
+  readonly name?: string
+  readonly sinceMillis: number
+  /** `dkv restore` has begun it. */
+  readonly isRestore: boolean
 }
 
 export interface Step extends Progress {

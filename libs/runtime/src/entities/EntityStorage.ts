@@ -6,6 +6,8 @@ import * as Changes from "@dkv/shards/storage/Changes"
 import { type Commits, orPersistenceError } from "@dkv/shards/storage/Commits"
 import type { Store } from "@dkv/shards/storage/Store"
 import * as ReplyWriter from "./ReplyWriter.ts"
+import * as Format from "@dkv/workflows/journal/Format"
+import * as Seeds from "@dkv/workflows/journal/Seeds"
 import * as Retention from "../retention/Retention.ts"
 import * as RequestWriter from "./RequestWriter.ts"
 import * as StoredRequests from "@dkv/shards/storage/StoredRequests"
@@ -32,7 +34,12 @@ export const make = Effect.fnUntraced(function*(
       orPersistenceError(
         Stream.runCollect(Stream.map(StoredRequests.requests(store, address, tag), ({ envelope }) => envelope))
       ),
-    clearAddress: (address) => StoredRequests.clear(store, commits, address),
+    clearAddress: Effect.fnUntraced(function*(address) {
+      // Its key is free afterwards, whether the run has finished or not.
+      const runs = Format.isPart(address) ? [{ run: address, revision: Number.MAX_SAFE_INTEGER }] : []
+      yield* orPersistenceError(Seeds.beforeRemoval(store, runs, "retention"))
+      yield* StoredRequests.clear(store, commits, address)
+    }),
     deleteProcessed: ({ completedBefore, entityType, limit }) =>
       Retention.removeOfType(store, entityType, completedBefore, limit)
   })

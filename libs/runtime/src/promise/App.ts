@@ -71,13 +71,18 @@ export interface Calls extends Caller.Caller {
     actor: D,
     options?: { readonly prefix?: string | undefined }
   ) => AsyncIterable<{ readonly id: string; readonly state: Caller.StateOf<D> }>
-  /** Finds and repairs runs. An `AdminError` has the `reason` `NotFound`, `Invalid` or `Refused`. */
+  /** Finds, repairs and holds runs. An `AdminError` has the `reason` `NotFound`, `Invalid` or `Refused`. */
   readonly workflows: {
     readonly list: (options?: RunAdmin.Filter & Paging) => Promise<Page<RunAdmin.Run>>
     readonly count: (filter?: RunAdmin.Filter) => Promise<Array<RunAdmin.Count>>
     readonly show: (workflow: Named, key: string) => Promise<RunAdmin.Details>
     readonly repair: (workflow: Named, key: string, action: RunAdmin.Action) => Promise<void>
     readonly repairAll: (filter: RunAdmin.Filter, action: RunAdmin.Action) => Promise<RunAdmin.Repaired>
+    readonly hold: (workflow: Named) => Promise<Array<RunAdmin.Hold>>
+    readonly release: (workflow: Named) => Promise<Array<RunAdmin.Hold>>
+    readonly holdAll: () => Promise<Array<RunAdmin.Hold>>
+    readonly releaseAll: () => Promise<Array<RunAdmin.Hold>>
+    readonly holds: () => Promise<Array<RunAdmin.Hold>>
   }
   /** Serves what the program exposes. The option `authorize` decides who may call. */
   readonly fetch: Handler.Handler
@@ -267,7 +272,7 @@ export const appOf = (
     list: (actor, options) => iterate((Caller.inner<unknown>(actor) as Readable).list(options), refusal),
     workflows: Record.map(
       { ...RunAdmin },
-      (operation) => (first: unknown, ...others: ReadonlyArray<unknown>) =>
+      (operation) => (first?: unknown, ...others: ReadonlyArray<unknown>) =>
         perform<never>(Reflect.apply(operation, undefined, [Caller.inner(first), ...others]))
     ),
     fetch: (request, options) =>

@@ -14,6 +14,7 @@ import * as Records from "@dkv/shards/storage/Records"
 import type { Store } from "@dkv/shards/storage/Store"
 import * as Format from "@dkv/workflows/journal/Format"
 import * as Removal from "@dkv/workflows/journal/Removal"
+import * as Seeds from "@dkv/workflows/journal/Seeds"
 import type { Kept, WorkflowRetentions } from "./WorkflowRetentions.ts"
 import type { RemovalPacing } from "./RemovalPacing.ts"
 import { rangeOf } from "@dkv/shards/streams/Format"
@@ -154,6 +155,8 @@ const remove = Effect.fnUntraced(
         kept.forEach((one) => needed.delete(one))
       }
     }
+    const finished = others.map(({ entity, record }) => ({ run: entity, revision: record.revision }))
+    yield* Seeds.beforeRemoval(store, finished, "retention")
     yield* Removal.mark(store, others.filter(({ record }) => record.mayGetEvents === true), markMillis)
     yield* Effect.forEach(
       others.filter(({ record }) => record.isLarge === true),
@@ -179,18 +182,20 @@ const removeLists = Effect.fnUntraced(function*(store: Store, stored: ReadonlyAr
   const records = stored.map(Records.decode<Format.EndedTogether>)
   const lists = stored.length === 0 ? [] : yield* SharedLists.ofRecords(store, records)
   const commits: Array<Array<Transaction.Step<object>>> = []
+  const finished: Array<Seeds.Finished> = []
   for (const [at, { key }] of stored.entries()) {
     const { revision = 0, runs = [] } = lists[at] ?? {}
     const workflowName = nameOf(layout, Client.keyText(key), records[at]!)
+    const entities = runs.map(([executionId]) => Format.entityOf({ workflowName, executionId }))
+    finished.push(...entities.map((run) => ({ run, revision })))
     if ((commits.at(-1)?.length ?? Infinity) > Limits.batchMax) commits.push([])
     commits.at(-1)!.push(
-      ...runs.map(([executionId]) =>
-        unlessChanged(layout, Format.entityOf({ workflowName, executionId }), undefined, revision, [])
-      ),
+      ...entities.map((run) => unlessChanged(layout, run, undefined, revision, [])),
       Transaction.removeRange({ prefix: layout.prefix + records[at]!.list }),
       Transaction.remove(key)
     )
   }
+  yield* Seeds.beforeRemoval(store, finished, "retention")
   const outcomes = yield* Effect.forEach(commits, (steps) => client.transact({ then: stepsOf(steps) }))
   return Num.sumAll(outcomes.map(({ results }) => countOf(results)))
 })

@@ -4,6 +4,7 @@ import { Monotonic } from "@dkv/protocol"
 import { Array as Arr, Effect, Option, Stream } from "effect"
 import * as Limits from "@dkv/shards/base/Limits"
 import { persistently } from "@dkv/shards/base/Retries"
+import * as Holds from "@dkv/shards/placement/Holds"
 import * as ShardLocks from "@dkv/shards/placement/ShardLocks"
 import { stepsOf } from "@dkv/shards/storage/Changes"
 import { type Commits, make as makeCommits, orPersistenceError } from "@dkv/shards/storage/Commits"
@@ -71,7 +72,13 @@ const sweepRuns = Effect.fnUntraced(
     now: number
   ) {
     const { client, layout } = store
-    const { revision } = yield* client.page({ prefix: layout.retentions, limit: 1, keysOnly: true })
+    const { kvs: [hold], revision } = yield* client.getMany([layout.holdOfAll])
+    // A removal may begin the next secret of a workflow, and a lost start that is repeated after that would get new step keys.
+    const graceEnd = Holds.graceEndOf(hold!)
+    if (now < graceEnd) {
+      const change = Effect.asVoid(Stream.runHead(client.watch({ key: layout.holdOfAll, afterRevision: revision })))
+      return yield* graceEnd === Infinity ? change : Effect.raceFirst(change, RuntimeClock.sleepUntil(graceEnd))
+    }
     const { dueAt, keptMillisMin } = yield* FinishedRuns.round(store, commits, window, own, keptMillis, now)
     if (dueAt <= now) return
     yield* Effect.raceFirst(

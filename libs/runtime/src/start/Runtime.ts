@@ -34,6 +34,7 @@ import * as EntityStorage from "../entities/EntityStorage.ts"
 import * as AbandonedStreams from "@dkv/shards/delivery/AbandonedStreams"
 import * as ReplyWatch from "@dkv/shards/delivery/ReplyWatch"
 import * as Metrics from "./Metrics.ts"
+import * as WorkflowSecrets from "./WorkflowSecrets.ts"
 import * as EntityRouting from "../entities/EntityRouting.ts"
 import * as Rpc from "../entities/Rpc.ts"
 import type { Handler, Transport } from "@dkv/shards/network/Transport"
@@ -41,6 +42,7 @@ import type { Checked } from "../Options.ts"
 import * as Target from "@dkv/shards/delivery/relay/Target"
 import { starting } from "@dkv/shards/base/Retries"
 import * as ShardOwners from "@dkv/shards/placement/ShardOwners"
+import * as Holds from "@dkv/shards/placement/Holds"
 import * as Readiness from "@dkv/shards/placement/Readiness"
 import * as Registry from "@dkv/shards/placement/Registry"
 import * as Session from "@dkv/shards/placement/Session"
@@ -87,7 +89,8 @@ export const makeStores = Effect.fnUntraced(
     const fences = locks ?? ShardLocks.none
     const commits = yield* Metrics.ofCommits(Commits.make(store, fences))
     const budget = scaled(yield* MemoryBudget, memoryShare)
-    const inbox = yield* Effect.provideService(Inbox.make(store, commits, fences), MemoryBudget, budget)
+    const holds = runner === undefined ? Holds.none : yield* Holds.make(store)
+    const inbox = yield* Effect.provideService(Inbox.make(store, commits, fences, holds), MemoryBudget, budget)
     yield* Metrics.ofSession(session)
     yield* Metrics.ofMailboxes(inbox.mailboxes)
     const sender = Sender.make(control, session, owners, yield* Reserve.make(store), generator)
@@ -95,6 +98,7 @@ export const makeStores = Effect.fnUntraced(
       sender,
       commits,
       fences,
+      holds,
       inbox,
       session,
       addressOf,
@@ -197,6 +201,7 @@ export const make = Effect.fnUntraced(function*(
   }
   const router = yield* Router.make(sender, yield* connector(options, transport, secret, calls))
   const firstFields = yield* starting(FirstFields.load(sender.store))
+  const secrets = yield* WorkflowSecrets.make(store)
   const around = yield* Effect.context()
   const contextFor = (services: Context.Context<never>): Context.Context<never> =>
     Context.mergeAll(around, below, services).pipe(
@@ -227,6 +232,7 @@ export const make = Effect.fnUntraced(function*(
     if (options.runner === undefined) return
     yield* ownTimes.announce(definition.workflow, options.runner.retention.workflows)
     const name = definition.workflow._tag
+    yield* secrets.provide(name, takeover!)
     const code = { ...definition, context: contextFor(definition.context) }
     yield* Registrar.register({
       title: `the workflow ${name}`,
@@ -244,6 +250,7 @@ export const make = Effect.fnUntraced(function*(
     keptMillisOf: (name) => ownTimes.millisOf(name, options.runner?.retention.workflows ?? Infinity),
     subscribe,
     offer: router.offer,
+    stamp: secrets.stamp,
     withWarnings,
     start: yield* StartBatches.make(store),
     reserve: sender.reserve,

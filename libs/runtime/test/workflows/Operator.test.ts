@@ -182,9 +182,9 @@ test("pages have each run once, and their cost does not grow with the runs", () 
     for (const runs of [10, 60]) {
       yield* Effect.andThen(startMany(runs), settles(`${runs} Order suspended`))
       yield* Effect.sleep(3 * Limits.youngMillis)
-      expect(yield* costOf((store) => RunQueries.list(store, {}, { limit: 5 }))).toEqual({ reads: 25, keys: 39 })
-      expect(yield* costOf((store) => RunQueries.list(store, { status: "failed" }, {}))).toEqual({ reads: 3, keys: 2 })
-      expect(yield* costOf((store) => RunQueries.count(store, {}))).toEqual({ reads: 14, keys: 5 })
+      expect(yield* costOf((store) => RunQueries.list(store, {}, { limit: 5 }))).toEqual({ reads: 26, keys: 39 })
+      expect(yield* costOf((store) => RunQueries.list(store, { status: "failed" }, {}))).toEqual({ reads: 4, keys: 2 })
+      expect(yield* costOf((store) => RunQueries.count(store, {}))).toEqual({ reads: 15, keys: 5 })
     }
     const pages = [yield* run(Workflows.list({ limit: 20 }))]
     for (const { next } of pages) {

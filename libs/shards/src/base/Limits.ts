@@ -118,6 +118,12 @@ export const retentionMillis = {
   workflows: 7 * 24 * 3_600_000
 } as const
 
+/** The secret of a workflow counts so many purges. The next one begins another secret. */
+export const countedPurgesMax = 256
+
+/** After the release of a restore's hold, retention removes no run for this time. Lost starts can be repeated meanwhile. */
+export const restoreGraceMillis = 3_600_000
+
 /** The failed messages of an application. They have no retention. An inbox whose message would be one more waits. */
 export const failedMessagesMax = 10_000
 

@@ -15,6 +15,8 @@ export interface Keyed {
   readonly value: Uint8Array
   /** Is written in its place if the key exists. */
   readonly notice?: Notice | undefined
+  /** `otherwise` is written beside the request, unless `key` has this mod revision at the commit. */
+  readonly check?: { readonly key: string; readonly revision: number; readonly otherwise: Notice } | undefined
 }
 
 export interface Notice {
@@ -140,8 +142,9 @@ export class Changes {
     for (const key of this.removals) bytes += key.length
     for (const [key, value] of this.writes) bytes += Buffer.byteLength(key) + (value?.length ?? 0)
     for (const key of this.expected.keys()) bytes += Buffer.byteLength(key)
-    for (const { keys, notice, value } of this.keyed.values()) {
-      writes += keys.length
+    for (const { check, keys, notice, value } of this.keyed.values()) {
+      writes += keys.length + Number(check !== undefined)
+      if (check !== undefined) bytes += check.key.length + check.otherwise.key.length + check.otherwise.value.length
       bytes += (notice?.key.length ?? 0) + (notice?.value.length ?? 0)
       for (const key of keys) bytes += Buffer.byteLength(key) + value.length
     }
@@ -220,9 +223,10 @@ export class Changes {
     }
     for (const key of this.removals) steps.push(Transaction.remove(key))
     for (const { from, to } of this.ranges ?? []) steps.push(Transaction.removeRange({ from, to }))
-    for (const [missing, { keys, notice, value }] of this.keyed) {
+    for (const [missing, { check, keys, notice, value }] of this.keyed) {
       const dropped = notice === undefined ? [] : [Transaction.put(notice.key, notice.value)]
-      const then = stepsOf(keys.map((key) => Transaction.put(key, value)))
+      const puts = keys.map((key) => Transaction.put(key, value))
+      const then = stepsOf<unknown>(check === undefined ? puts : [...puts, stepOfCheck(check)])
       steps.push(Transaction.nested({ if: [Transaction.isMissing(missing)], then, else: stepsOf(dropped) }))
     }
     return { if: [...fence, ...this.conditions], then: stepsOf(steps) }
@@ -254,6 +258,12 @@ export class Changes {
     parent.onCommit.push(...this.onCommit)
   }
 }
+
+const stepOfCheck = ({ key, otherwise, revision }: NonNullable<Keyed["check"]>): Transaction.Step<unknown> =>
+  Transaction.nested({
+    if: [Transaction.modRevision(key, "!=", revision)],
+    then: { put: Transaction.put(otherwise.key, otherwise.value) }
+  })
 
 export const stepsOf = <A>(steps: ReadonlyArray<Transaction.Step<A>>): Record<string, Transaction.Step<A>> =>
   Object.fromEntries(steps.entries())

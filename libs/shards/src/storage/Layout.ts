@@ -59,6 +59,9 @@ export class Layout {
   readonly disks: string
   readonly retentions: string
   readonly sharedJournal: string
+  readonly secrets: string
+  readonly holds: string
+  readonly holdOfAll: string
 
   constructor(prefix: string) {
     this.prefix = prefix
@@ -87,6 +90,9 @@ export class Layout {
     this.allRemoved = `${prefix}removed/`
     this.retentions = `${prefix}retention/`
     this.sharedJournal = `${prefix}journal/`
+    this.secrets = `${prefix}secret/`
+    this.holds = `${prefix}hold/`
+    this.holdOfAll = `${prefix}hold/all`
   }
 
   /** All that the owner of a shard watches. */
@@ -154,6 +160,14 @@ export class Layout {
 
   retention(name: string): string {
     return this.retentions + part(name)
+  }
+
+  secret(name: string): string {
+    return this.secrets + part(name)
+  }
+
+  hold(name: string): string {
+    return `${this.holds}workflow/${part(name)}`
   }
 
   state(entity: Entity): string {

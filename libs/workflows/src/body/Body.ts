@@ -110,6 +110,7 @@ export class Body {
   private readonly slice: Slices.Slice
   /** What the next slice begins with. */
   private next: (() => void) | undefined
+  /** Only for a run whose start has none. */
   private seed: string | undefined
   /** The plain timers since its last result. */
   private timers = 0
@@ -132,7 +133,7 @@ export class Body {
     const { entityId } = journal.start!.envelope.address
     const { scope: _, ...instance } = WorkflowEngine.WorkflowInstance.initial(definition.workflow, entityId)
     this.instance = withScope(instance, () => this.finalizers.scope(this.origin))
-    const surroundings = this.surroundings = new Surroundings(this, () => this.seed ??= TurnServices.newSeed(random))
+    const surroundings = this.surroundings = new Surroundings(this, () => this.seedOfTurn(random))
     this.slice = {
       answers: surroundings,
       open: () => this.open(),
@@ -359,6 +360,13 @@ export class Body {
     this.timers = 0
     const { cursor, isReplaying, turn } = this.state
     Slices.take(this.slice, isReplaying && cursor.lastOfBody > turn.position ? slicesAhead : 0)
+  }
+
+  /** A run that begins again after a restore has other times, and may get its results in another order. So neither counts. */
+  private seedOfTurn(random: Random.Random): string {
+    const { journal: { seed }, turn: { at, entry, position } } = this.state
+    if (seed !== undefined) return `${seed}/${entry.generation ?? 0}/${Format.keyOf(entry)}`
+    return `${this.seed ??= TurnServices.newSeed(random)}/${position}/${at}`
   }
 
   private open(): void {

@@ -26,6 +26,8 @@ export interface Setting {
   readonly assumed: ReadonlySet<string>
   /** In a strict test, only a replay may succeed. Otherwise the turns after the last wait would never be replayed. */
   readonly replaysAtEnd: boolean
+  /** The end of the last hold of its workflow. See `Waits.ts`. */
+  readonly releasedAt?: number
   /** Whether the body has added one. */
   readonly hasFinalizers: () => boolean
 }
@@ -35,6 +37,7 @@ export class State implements Setting {
   readonly followsCrash: boolean
   readonly assumed: ReadonlySet<string>
   readonly replaysAtEnd: boolean
+  readonly releasedAt: number
   readonly hasFinalizers: () => boolean
   readonly cursor: Cursor
   readonly numbering: Numbering = new Numbering()
@@ -82,11 +85,12 @@ export class State implements Setting {
   /** The reads of states since the run has begun to stop. */
   lateReads = 0
 
-  constructor(journal: Journal, { assumed, followsCrash, hasFinalizers, replaysAtEnd }: Setting) {
+  constructor(journal: Journal, { assumed, followsCrash, hasFinalizers, releasedAt = 0, replaysAtEnd }: Setting) {
     this.journal = journal
     this.followsCrash = followsCrash && !journal.isUndoing
     this.assumed = assumed
     this.replaysAtEnd = replaysAtEnd
+    this.releasedAt = releasedAt
     this.hasFinalizers = hasFinalizers
     this.cursor = new Cursor(journal)
     this.olderTimers = journal.entries.values().some(({ readings }) => readings)
@@ -163,9 +167,10 @@ export class State implements Setting {
   /** The idempotency key of a step: the same for all its attempts, and for no other step. */
   keyOf({ entry, request }: Step): string {
     const { envelope: { address, requestId }, origin = requestId } = this.journal.start!
+    const { head, seed = origin } = this.journal
     const step = `${request.kind}/${request.firstName ?? request.name}`
     return entry.attempts?.key ??
-      hash("sha256", `${address.entityId}/${origin}/${this.journal.head?.generation ?? 0}/${step}`).slice(0, 32)
+      hash("sha256", `${address.entityId}/${seed}/${head?.generation ?? 0}/${step}`).slice(0, 32)
   }
 
   waitUntil(step: Step, wakeAt: number | undefined): void {

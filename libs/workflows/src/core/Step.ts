@@ -116,6 +116,8 @@ export class Step {
   isUnsaved = false
   /** The time at which it has become `ready`. */
   readyAt = 0
+  /** How far a hold has moved that time. It keeps the order of the deadlines that one hold has moved. */
+  heldMillis = 0
   /** Its event was there before the wait began. */
   hasEarlyEvent = false
   /** The body has got its result before. */

@@ -68,5 +68,6 @@ export class StepTable {
 
 const isBefore = (one: Step, other: Step): boolean => {
   const [first, second] = [one.entry.position ?? Infinity, other.entry.position ?? Infinity]
-  return first < second || (first === second && one.readyAt < other.readyAt)
+  if (first !== second) return first < second
+  return one.readyAt === other.readyAt ? one.heldMillis > other.heldMillis : one.readyAt < other.readyAt
 }

@@ -36,7 +36,10 @@ export const openMemo = (state: State, name: keyof typeof Format.turnMemos): voi
     ? now
     : stored?.startedAt ?? steps.reduce((first, one) => Math.min(first, one.startedAt), now)
   const fields = isUndoing ? { position: stored?.position ?? cursor.nextPosition(), isUndo: true } as const : {}
-  state.turn = new Turn(kind, { ...stored, ...Format.memo(name, at, {}), ...fields }, at)
+  // A finished run keeps no memo of its first generation. After a restart from a step, the earlier results show that turn.
+  const isFirstTime = kind === "new" || (stored === undefined && steps.every(({ exit }) => exit === undefined))
+  const entry = { ...stored, ...Format.memo(name, at, {}), ...fields, ...isFirstTime && generationOf(state) }
+  state.turn = new Turn(kind, entry, at)
   state.turn.mayHideWork = stored?.next === undefined
   state.isBodyBusy = true
 }
@@ -45,7 +48,7 @@ export const openMemo = (state: State, name: keyof typeof Format.turnMemos): voi
 export const open = (state: State, step: Step): void => {
   const { cursor, now } = state
   if (step.isAdded && state.isReplaying) {
-    state.save(step, { position: Detours.nextPosition(state), isAdded: true })
+    state.save(step, { position: Detours.nextPosition(state), isAdded: true, ...generationOf(state) })
     Results.keep(state, step)
   }
   const { endedAt = now, next, position, turnAt } = step.entry
@@ -53,12 +56,17 @@ export const open = (state: State, step: Step): void => {
   const at = kind === "new" ? now : turnAt ?? state.olderTimers?.timeAfter(step.key) ?? endedAt
   if (kind !== "exact") {
     const time = step.isUnsaved && kind === "new" ? { endedAt: at } : { turnAt: at === endedAt ? undefined : at }
-    step.entry = { ...step.entry, ...time, position: position ?? cursor.nextPosition() }
+    const generation = kind === "new" && generationOf(state)
+    step.entry = { ...step.entry, ...time, ...generation, position: position ?? cursor.nextPosition() }
   }
   state.turn = new Turn(kind, step.entry, at, step)
   state.turn.mayHideWork = position !== undefined && next === undefined
   Results.deliver(state, step)
 }
+
+/** A restart gives new random values to the turns that it drops, and only to those. */
+const generationOf = ({ journal: { head, seed } }: State): Pick<Format.Entry, "generation"> | undefined =>
+  seed === undefined || head?.generation === undefined ? undefined : { generation: head.generation }
 
 const kindOf = ({ cursor, isUndoing }: State, { next, position = 0 }: Format.Entry): Kind =>
   next !== undefined

@@ -35,6 +35,7 @@ export const run = (state: State, step: Step): void => {
   if (at === undefined) return state.waitUntil(step, step.entry.dueAt)
   if (step.parent !== undefined) return finish(state, step)
   step.readyAt = at
+  step.heldMillis = heldMillisOf(state, step)
   state.steps.move(step, "ready")
 }
 
@@ -83,7 +84,10 @@ export const giveBack = (state: State, entry: Format.Entry): void => {
 /** Sorts waits within attempts that end together. */
 export const inOrder = (state: State, steps: Array<Step>): Array<Step> => {
   const timeOf = (step: Step): number => (step.request.wait && endOf(state, step)) ?? Number.MAX_SAFE_INTEGER
-  return steps.some(({ parent }) => parent) ? steps.sort((one, other) => timeOf(one) - timeOf(other)) : steps
+  if (!steps.some(({ parent }) => parent)) return steps
+  return steps.sort((one, other) =>
+    timeOf(one) - timeOf(other) || heldMillisOf(state, other) - heldMillisOf(state, one)
+  )
 }
 
 /** An event that was stored before a deadline wins against it, so it counts as a little earlier. */
@@ -92,14 +96,27 @@ const endOf = (state: State, step: Step): number | undefined => {
   return hasCome(state, step)
     ? Math.min(sentAtOf(state, step)!, state.now) - 0.5
     : dueAt <= state.now
-    ? dueAt
+    ? Math.min(deadlineOf(state, step), state.now)
     : undefined
+}
+
+/**
+ * A deadline that has passed before the end of a hold counts as passing at that end:
+ *
+ *     A restore has lost "Paid". Its timeout is due at 10:00, an operator sends it again at 10:05, and releases the run at 10:10.
+ */
+const deadlineOf = ({ releasedAt }: State, { entry: { dueAt = Infinity } }: Step): number => Math.max(dueAt, releasedAt)
+
+/** How far a hold has moved the deadline that ends this wait. */
+const heldMillisOf = (state: State, step: Step): number => {
+  const { entry: { dueAt = Infinity }, request } = step
+  return dueAt >= state.releasedAt || request.wait === undefined || hasCome(state, step) ? 0 : state.releasedAt - dueAt
 }
 
 /** The clock of the sender counts only if the run looks late, as after an outage. */
 const hasCome = (state: State, step: Step): boolean => {
   const [sentAt, { dueAt = Infinity }] = [sentAtOf(state, step), step.entry]
-  return sentAt !== undefined && (state.now < dueAt || sentAt < dueAt + 1 || step.hasEarlyEvent)
+  return sentAt !== undefined && (state.now < dueAt || sentAt < deadlineOf(state, step) + 1 || step.hasEarlyEvent)
 }
 
 const takenBy = (state: State, step: Step): Format.Queued | undefined =>

@@ -31,13 +31,16 @@ export const fold = (
   // Only a message in an inbox needs the other fields, such as those of its trace.
   const envelope = { requestId, address, tag, payload } as Format.Row["envelope"]
   const steps = pack(entries.flatMap(finished), Format.timeOf(requestId))
-  return { ...start, envelope, isListed: undefined, isDirect: undefined, steps, generation: head?.generation }
+  const { generation } = head ?? {}
+  return { ...start, envelope, isListed: undefined, isDirect: undefined, secretRevision: undefined, steps, generation }
 }
 
 /** What a finished run needs of an entry. The time of a first turn is that of the steps that it has asked for. */
 export const finished = (given: Format.Entry): Format.Entry | Array<never> => {
   const { digest, ...entry } = Format.loosened(given)
-  if (isLostTimer(entry) || (entry.kind === "marker" && !entry.isThrown && (given.next ?? 0) > 0)) return []
+  const isImplied = entry.kind === "marker" && (entry.isThrown ?? entry.generation) === undefined &&
+    (given.next ?? 0) > 0
+  if (isImplied || isLostTimer(entry)) return []
   return entry.kind === "step" || digest === undefined ? entry : { ...entry, digest }
 }
 

@@ -36,6 +36,8 @@ export interface Entry extends OlderFields {
   readonly draws?: number | undefined
   /** The time of its turn, unless that is `endedAt`. */
   readonly turnAt?: number | undefined
+  /** That of the head at its turn, in a run with a seed. The random values of the turn come from it. */
+  readonly generation?: number | undefined
   /** Of `seedStep`. */
   readonly seed?: string | undefined
   /** A replay need not take it. */
@@ -219,7 +221,11 @@ export interface Row extends Records.Request {
   readonly digest?: string | undefined
   /** In the start: the user for whom it was started. */
   readonly caller?: string | undefined
-  /** In the start of a child: its idempotency keys come from this, and not from the id of the start. */
+  /** In the start: its idempotency keys and its random values come from this. See `Seeds.ts`. */
+  readonly seed?: string | undefined
+  /** In the start, unless it is that of a child: the mod revision of the secret that `seed` comes from, or 0 without one. */
+  readonly secretRevision?: number | undefined
+  /** In the start of a child: the key of the step that has started it. Without a seed, its idempotency keys come from this. */
   readonly origin?: string | undefined
   /** In the start of a child that is part of an undo. It may go on in a full store. */
   readonly isUndo?: true | undefined
@@ -313,6 +319,9 @@ export interface Replaced extends Records.Replies {
 /** These two sort before all other tags of a run, in this order. So a read can leave their keys out. */
 export const roundTag = "Past"
 export const queuedTag = "Queued"
+
+/** With a row of this tag, the seed of the start does not count. */
+export const unseededTag = "unseeded"
 
 /** The names of the events that are for the engine. */
 export const control = {
@@ -534,7 +543,7 @@ export const statusOf = (result: Result | undefined, head: Head | undefined): St
 /** Layouts 3 and 4 have stored the order of the compensations in it. */
 export const orderStep: Entry = memo("order", 0, {})
 
-/** It has the secret from which the random values of the body come. A run that draws none has no seed. */
+/** In a run whose start has no seed, the random values of the body come from this. It is stored at the first draw. */
 export const seedStep: Entry = memo("seed", 0, {})
 
 /** The names of the memos for the turns that no result opens: the first one, and those that begin the finalizers. */

@@ -42,6 +42,7 @@ export class Journal {
   /** Its size in the store, without the unread events. */
   bytes = 0
   hasLayout1Steps = false
+  private isUnseeded = false
   private values = 0
   private held: Format.Entry | undefined
 
@@ -53,6 +54,11 @@ export class Journal {
   /** About its size in memory. Each value in JSON takes a few words once it is parsed, and the body has a copy. */
   get weight(): number {
     return this.bytes + 48 * this.values + this.unread.weight
+  }
+
+  /** See `Seeds.ts`. */
+  get seed(): string | undefined {
+    return this.isUnseeded ? undefined : this.start?.seed
   }
 
   get isInterrupted(): boolean {
@@ -129,6 +135,7 @@ export class Journal {
     } else if (head !== undefined) this.head = head
     else if (row.output !== undefined) this.output = row.output
     else if (tag === "run") this.start = row
+    else if (tag === Format.unseededTag) this.isUnseeded = true
     else if (tag === "lock") this.lock = row
     else if (tag === "activity") this.ids.set(`activity/${row.key}`, requestId)
     else if (tag === "deferred") {

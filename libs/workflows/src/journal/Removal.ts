@@ -17,6 +17,7 @@ import * as Labels from "./Labels.ts"
 import * as Layout1Sleeps from "./Layout1Sleeps.ts"
 import * as Chunks from "./Chunks.ts"
 import * as Loading from "./Loading.ts"
+import * as Seeds from "./Seeds.ts"
 import * as SharedJournal from "./SharedJournal.ts"
 
 /**
@@ -95,6 +96,7 @@ export const mayRepeat = Effect.fnUntraced(
  */
 export const remove = Effect.fnUntraced(function*(store: Store, commits: Commits, start: Format.Row, replied: number) {
   const { address, requestId } = start.envelope
+  yield* Seeds.beforeRemoval(store, [{ run: address, revision: replied }], "purge")
   if (yield* mayGetEvents(store, start)) yield* mark(store, [{ entity: address, requestId }], Limits.lateEventMillis)
   const unchanged = [store.layout.replies(requestId), replied] as const
   yield* StoredRequests.clear(store, commits, Layout1Sleeps.entityOf(address), { unchanged })

@@ -12,6 +12,7 @@ import * as Records from "@dkv/shards/storage/Records"
 import type { Store } from "@dkv/shards/storage/Store"
 import * as Format from "./Format.ts"
 import * as IdempotencyReceipts from "./IdempotencyReceipts.ts"
+import * as Seeds from "./Seeds.ts"
 import * as Undelivered from "./Undelivered.ts"
 
 export interface Access {
@@ -95,23 +96,24 @@ export const listingOf = (
 ): string => layout.run(status, address, Format.timeOf(requestId))
 
 /**
- * Returns false if the run exists already. Within a transaction, only the commit shows that. With `given`, which is from
- * `FirstPayload.shapeOf`, the payloads are then compared later.
+ * Returns false if the run exists already, or if the secret of its workflow has just changed. Within a transaction, only the commit
+ * shows the first. With `given`, which is from `FirstPayload.shapeOf`, the payloads are then compared later.
  */
-export const start = (access: Access, row: Format.Row, given?: unknown): Written<boolean> =>
-  Effect.flatMap(Changes.current, (transaction) =>
-    send(
-      access,
-      transaction === undefined ? { ...row, isListed: true } : row,
-      ({ writes }) => writes.set(listingOf(access.store.layout, row, "running"), new Uint8Array()),
-      given === undefined ?
-        undefined :
-        () =>
-          Undelivered.messageOf(access, row.envelope.address, row.ownKey, {
-            name: "start",
-            input: { start: row, given }
-          })
-    ))
+export const start = Effect.fnUntraced(function*(access: Access, row: Format.Row, given?: unknown) {
+  const { nextId, store, store: { layout } } = access
+  const { address } = row.envelope
+  if ((yield* Changes.current) !== undefined) {
+    const notice = given === undefined
+      ? undefined
+      : () => Undelivered.messageOf(access, address, row.ownKey, { name: "start", input: { start: row, given } })
+    return yield* send(access, row, undefined, notice, Seeds.checkInCommit(layout, row, nextId))
+  }
+  const stamped = row.secretRevision === undefined ? row : yield* Seeds.stampNow(store, row)
+  return yield* send(access, { ...stamped, isListed: true }, ({ expected, writes }) => {
+    if (stamped.secretRevision !== undefined) expected.set(Seeds.keyOf(layout, address), stamped.secretRevision)
+    writes.set(listingOf(layout, row, "running"), new Uint8Array())
+  })
+}, orPersistenceError)
 
 /**
  * Stores an event, unless the run has one with its name, or was removed. An event may come before its run, and then goes to `early`.
@@ -215,12 +217,13 @@ export const wake = (
   writes.set(layout.pending(row.envelope), Records.encode({ ...row, isSingle: true }))
 }
 
-/** Stores a request unless its key exists. Within a transaction it joins that, without `more`. A duplicate then writes `notice`. */
+/** Stores a request unless its key exists. Within a transaction it joins that, with `check` and without `more`. A duplicate then writes `notice`. */
 export const send = (
   { commits, store: { layout } }: Access,
   row: Format.Row,
   more?: (changes: Changes.Changes) => void,
-  notice?: () => Changes.Notice
+  notice?: () => Changes.Notice,
+  check?: Changes.Keyed["check"]
 ): Written<boolean> =>
   Effect.flatMap(Changes.current, (transaction) => {
     const [name, value] = [Records.nameOf(row), Records.encode(row)]
@@ -230,7 +233,7 @@ export const send = (
       : 0
     if (bytes > Limits.recordBytesMax) return Effect.die(Records.tooLarge(row, bytes))
     if (transaction !== undefined) {
-      transaction.addKeyed(keys[0], { requestId: name.requestId, keys, value, notice: notice?.() })
+      transaction.addKeyed(keys[0], { requestId: name.requestId, keys, value, notice: notice?.(), check })
       return Effect.succeed(true)
     }
     return commits.attempt((changes) => {

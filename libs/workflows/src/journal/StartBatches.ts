@@ -12,10 +12,11 @@ import * as Records from "@dkv/shards/storage/Records"
 import type { Store } from "@dkv/shards/storage/Store"
 import type * as Format from "./Format.ts"
 import { listingOf } from "./RunRequests.ts"
+import * as Seeds from "./Seeds.ts"
 
 /**
- * Returns false if it has written nothing: the start is large, or the run has a key already. `RunRequests.start` handles those.
- * It is interrupted when the runtime closes, and the run may still have been stored then.
+ * Returns false if it has written nothing: the start is large, its seed is outdated, or the run has a key already.
+ * `RunRequests.start` handles those. It is interrupted when the runtime closes, and the run may still have been stored then.
  */
 export type Start = (row: Format.Row) => Effect.Effect<boolean, ClientError>
 
@@ -64,12 +65,15 @@ export const make = Effect.fnUntraced(
   }
 )
 
-/** Stores a start, unless its run has a key. `value` is the start as JSON, and `message` that for the inbox. */
+/** Stores a start, unless its run has a key, or its seed is outdated. `value` is the start as JSON, and `message` that for the inbox. */
 export const stepOf = (layout: Layout, row: Format.Row, value: Uint8Array, message?: Uint8Array): Wish["step"] => {
   const prefix = layout.requests(row.envelope.address)
   const key = keyedAt(prefix, "run", "")
+  const isFree = Transaction.every({ prefix }, Transaction.isMissing(key))
   return Transaction.nested({
-    if: [Transaction.every({ prefix }, Transaction.isMissing(key))],
+    if: row.secretRevision === undefined
+      ? [isFree]
+      : [isFree, Transaction.modRevision(Seeds.keyOf(layout, row.envelope.address), "=", row.secretRevision)],
     then: {
       start: Transaction.put(key, value),
       ...message && { message: Transaction.put(layout.pending(row.envelope), message) },

@@ -20,7 +20,7 @@ import * as Loading from "../journal/Loading.ts"
 import * as RunRequests from "../journal/RunRequests.ts"
 import { type Definition, nothing } from "../body/Body.ts"
 
-import { type Owner, Pass } from "../pass/Pass.ts"
+import { again, type Owner, Pass } from "../pass/Pass.ts"
 import * as Children from "../steps/Children.ts"
 import * as RunMessages from "./RunMessages.ts"
 import { isStart } from "./RunMessages.ts"
@@ -91,6 +91,7 @@ export class OwnedRun {
   /** One fiber at a time acts on the requests for a start. */
   private starting: Semaphore.Semaphore | undefined
   private isClosing = false
+  private isHeld = false
   /** The writer has interrupted the round, because its journal is out of date. A closed client interrupts each round at once. */
   private isStale = false
 
@@ -189,6 +190,18 @@ export class OwnedRun {
   close(): void {
     this.isClosing = true
     this.live?.pass.input({ _tag: "Close" })
+  }
+
+  /**
+   * The same, but its body also gets no further result:
+   *
+   *     In `Promise.all([ship, wait])`, the timeout of the wait becomes due while `ship` still works. An event may yet win against it.
+   */
+  hold(): void {
+    this.isHeld = true
+    this.close()
+    this.live?.pass.input(again)
+    this.changed.raise()
   }
 
   /** Gives a busy run that closes a lock of its own, so that its shard can move. Returns when that lock is released. */
@@ -498,6 +511,7 @@ export class OwnedRun {
       {
         assumed: guards.assumed,
         followsCrash: this.isInDoubt === true,
+        releasedAt: shared.holds.releasedAt(this.address.entityType),
         replaysAtEnd: Context.get(definition.context, IdleRunMillis) === 0
       }
     )
@@ -577,5 +591,6 @@ export class OwnedRun {
   private wake(loaded: PassOutcomes.Loaded, pass: Pass, topics: ReadonlyArray<string>): void {
     RunMessages.deliver(loaded, pass, this.messages, topics)
     if (this.isClosing) pass.input({ _tag: "Close" })
+    if (this.isHeld) pass.input(again)
   }
 }

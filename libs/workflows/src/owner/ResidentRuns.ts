@@ -20,7 +20,7 @@ interface Shard {
   readonly unseen: Unseen
   readonly runs: Map<OwnedRun, Fiber.Fiber<void>>
   isOpen: boolean
-  /** The steps of earlier owners have their keys. */
+  /** The steps of earlier owners have their keys, and the holds are known. */
   isRecovered: boolean
   /** A run has had to wait for that. */
   hasHeldBack?: true
@@ -66,6 +66,7 @@ export class ResidentRuns {
       definitions: this.definitions,
       counts: this.counts
     }
+    setting.holds.listen(() => this.onHolds())
   }
 
   /** Returns false if a workflow with this name is there already. */
@@ -99,9 +100,10 @@ export class ResidentRuns {
     })
   }
 
-  /** Gives a waiting message to its run. Returns false if its type has no place. */
+  /** Gives a waiting message to its run. Returns false if its type has no place, or is held. */
   admit({ mailbox, record: { envelope: { address } } }: InboxEntry): boolean {
-    const { fork, mailboxes, onCapacity, places } = this.shared
+    const { fork, holds, mailboxes, onCapacity, places } = this.shared
+    if (holds.isHeld(address.entityType)) return false
     const shard = this.shards.get(mailbox.shard.name)
     if (!this.types.has(address.entityType)) this.types.set(address.entityType, { used: 0, returning: new Set() })
     const type = this.types.get(address.entityType)!
@@ -171,9 +173,9 @@ export class ResidentRuns {
 
   /** The lock of its shard, if a new run could begin here at once. */
   lockForNew(address: Address): HeldLock | undefined {
-    const { places, store: { layout } } = this.shared
+    const { holds, places, store: { layout } } = this.shared
     const shard = this.shards.get(shardOf(address))
-    const hasPlace = this.definitions.has(address.entityType) &&
+    const hasPlace = this.definitions.has(address.entityType) && !holds.isHeld(address.entityType) &&
       (this.types.get(address.entityType)?.used ?? 0) < places()
     return hasPlace && shard?.isOpen === true && shard.isRecovered && !this.busy.has(layout.mailbox(address))
       ? shard.lock
@@ -181,11 +183,11 @@ export class ResidentRuns {
   }
 
   open(lock: HeldLock): Effect.Effect<void> {
-    const { fork, onCapacity, youngRuns } = this.shared
+    const { fork, holds, onCapacity, youngRuns } = this.shared
     const unseen = new Unseen(lock.revision)
     const shard: Shard = { lock, unseen, runs: new Map(), isOpen: true, isRecovered: false, isInDoubt: false }
     this.shards.set(lock.shard, shard)
-    fork(Effect.map(youngRuns.takeOver(), () => {
+    fork(Effect.map(Effect.andThen(youngRuns.takeOver(), holds.catchUp(lock.revision)), () => {
       shard.isRecovered = true
       if (shard.hasHeldBack) onCapacity()
     }))
@@ -228,6 +230,14 @@ export class ResidentRuns {
   closeAll(): Effect.Effect<void> {
     for (const shard of this.shards.values()) shard.isOpen = false
     return this.stop(this.all())
+  }
+
+  /** Held runs leave the memory when their working steps have ended. Their messages wait again. */
+  private onHolds(): void {
+    const { cache, holds, onCapacity } = this.shared
+    cache.drop(({ dependencies }) => holds.isHeld(workflowTypes + dependencies.definition.workflow._tag))
+    for (const [run] of this.all()) if (holds.isHeld(run.address.entityType)) run.hold()
+    onCapacity()
   }
 
   private keep(shard: Shard, run: OwnedRun, fiber: Fiber.Fiber<void>): void {

@@ -3,6 +3,7 @@ import type { Deferred, Effect, Fiber, Scheduler } from "effect"
 import type { GroupCommit } from "@dkv/shards/storage/GroupCommit"
 import type { Mailboxes } from "@dkv/shards/delivery/inbox/Mailboxes"
 import type { Sender } from "@dkv/shards/delivery/outbox/Sender"
+import type { Holds } from "@dkv/shards/placement/Holds"
 import type { Session } from "@dkv/shards/placement/Session"
 import type { Fences } from "@dkv/shards/storage/Commits"
 import type { Address } from "@dkv/shards/storage/Layout"
@@ -18,6 +19,7 @@ export interface RunServices extends Access {
   readonly sender: Sender
   readonly groupCommit: GroupCommit
   readonly fences: Fences
+  readonly holds: Holds
   readonly session: Session
   readonly mailboxes: Mailboxes
   /** Waits until a run may go on that was running at a crash. Returns the reason if it must not. */

@@ -21,6 +21,7 @@ import type { Store } from "@dkv/shards/storage/Store"
 import * as Format from "../journal/Format.ts"
 import * as EventQueue from "../journal/EventQueue.ts"
 import * as RunRequests from "../journal/RunRequests.ts"
+import * as Seeds from "../journal/Seeds.ts"
 import * as PreviousRun from "./PreviousRun.ts"
 import * as StartRequests from "./StartRequests.ts"
 import * as ShortRuns from "../journal/short/ShortRuns.ts"
@@ -147,8 +148,9 @@ const begin = Effect.fnUntraced(function*(
   const { requestId } = next.start.envelope
   const isFirst = oldest === undefined || oldest.start.envelope.requestId === requestId
   const envelope = { ...next.start.envelope, address, requestId: isFirst ? requestId : access.nextId() }
+  const isChild = next.start.origin !== undefined
   const start: Format.Row = {
-    ...next.start,
+    ...isChild ? next.start : yield* Seeds.stampNow(access.store, next.start, found?.start),
     envelope,
     isListed: true,
     replacedAt: found && Math.max(found.replied, next.revision),
@@ -158,6 +160,7 @@ const begin = Effect.fnUntraced(function*(
   yield* commits.attempt((changes) => {
     const { expected, writes } = changes
     expected.set(layout.replacement(address), replacementRevision).set(next.key, next.revision)
+    if (!isChild) expected.set(Seeds.keyOf(layout, address), start.secretRevision!)
     if (remove === undefined) expected.set(key, 0)
     else remove.fill(changes)
     // A handler may have sent an interrupt to a run that was removed before its commit.

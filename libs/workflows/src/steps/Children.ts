@@ -16,6 +16,7 @@ import * as Format from "../journal/Format.ts"
 import type { Journal } from "../journal/Journal.ts"
 import * as Removal from "../journal/Removal.ts"
 import * as RunRequests from "../journal/RunRequests.ts"
+import * as Seeds from "../journal/Seeds.ts"
 import * as Records from "@dkv/shards/storage/Records"
 import type { ClusterError } from "effect/cluster"
 import * as ShortRuns from "../journal/short/ShortRuns.ts"
@@ -235,7 +236,8 @@ const work = Effect.fnUntraced(
       const start = {
         ...child.start,
         envelope: { ...child.start.envelope, requestId: access.nextId() },
-        origin: job.key
+        origin: job.key,
+        seed: Seeds.ofChild(state.journal.seed, job.key, child.start)
       }
       if (found === undefined && !(yield* repeated(RunRequests.start(access, start)))) continue
       // A reopened attempt must not get a new result, because it would go on with it.

@@ -10,7 +10,6 @@ import type { Answers } from "./Globals.ts"
 import * as Slices from "./Slices.ts"
 
 export interface Moment {
-  readonly position: number
   readonly at: number
 }
 
@@ -29,8 +28,9 @@ export class Surroundings implements Answers {
   /** Above 0, chance is real. That is for values that are stored, such as the defaults in a payload. */
   realChances = 0
   private readonly body: object
+  /** That of the present turn. */
   private readonly seed: () => string
-  private moment: Moment = { position: 0, at: 0 }
+  private moment: Moment = { at: 0 }
   private reads = 0
   private sequences: Map<string, number> | undefined
 
@@ -79,7 +79,7 @@ export class Surroundings implements Answers {
     const count = ((this.sequences ??= new Map()).get(name) ?? 0) + 1
     this.sequences.set(name, count)
     if (library === undefined) this.draws++
-    return hash("sha256", `${this.seed()}/${this.moment.position}/${this.moment.at}/${name}/${count}`, "buffer")
+    return hash("sha256", `${this.seed()}/${name}/${count}`, "buffer")
   }
 
   withRealChance<A>(code: () => A): A {

@@ -23,8 +23,8 @@ export const planted: ReadonlyArray<Bug> = [
     name: "give each pass another seed",
     breaks: "exact",
     file: `${workflows}/body/Body.ts`,
-    find: "this.seed = journal.entries.get(Format.keyOf(Format.seedStep))?.seed",
-    replace: "this.seed = undefined"
+    find: "const { journal: { seed }, turn: { at, entry, position } } = this.state",
+    replace: "const { turn: { at, entry, position } } = this.state, seed = this.seed = undefined"
   },
   {
     name: "give a replay the present time",

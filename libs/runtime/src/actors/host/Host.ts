@@ -13,6 +13,7 @@ import { Context, Duration, Effect, Fiber, FiberHandle, FiberSet, Scheduler, Sco
 import type { ShardingConfig } from "effect/cluster"
 import type { Inbox } from "@dkv/shards/delivery/inbox/Inbox"
 import * as Limits from "@dkv/shards/base/Limits"
+import type { Holds } from "@dkv/shards/placement/Holds"
 import type { Session } from "@dkv/shards/placement/Session"
 import type { HeldLock } from "@dkv/shards/placement/ShardLocks"
 import type { Sender } from "@dkv/shards/delivery/outbox/Sender"
@@ -70,6 +71,7 @@ export interface Parts {
   readonly sender: Sender
   readonly commits: Commits
   readonly fences: Fences
+  readonly holds: Holds
   readonly inbox: Inbox
   readonly session: Session
   readonly addressOf: (run: Format.Reference) => Address
@@ -80,8 +82,19 @@ export interface Parts {
 }
 
 export const make = Effect.fnUntraced(function*(
-  { addressOf, commits, config, fences, inbox, layout1Until, sender, session, workflowCacheBytes, workingRunsMax }:
-    Parts
+  {
+    addressOf,
+    commits,
+    config,
+    fences,
+    holds,
+    inbox,
+    layout1Until,
+    sender,
+    session,
+    workflowCacheBytes,
+    workingRunsMax
+  }: Parts
 ): Effect.fn.Return<Host, never, Scope.Scope> {
   const { mailboxes } = inbox
   const [now, fork] = [yield* Monotonic.reader, yield* FiberSet.makeRuntime<never>()]
@@ -130,6 +143,7 @@ export const make = Effect.fnUntraced(function*(
     groupCommit,
     youngRuns,
     fences,
+    holds,
     session,
     mailboxes,
     addressOf,

@@ -3,13 +3,14 @@ import type { ClientError } from "@dkv/client"
 import { Effect } from "effect"
 import { Actors } from "../../actors/ActorsService.ts"
 import { AdminError } from "../AdminError.ts"
+import * as RunHolds from "./RunHolds.ts"
 import * as RunQueries from "./RunQueries.ts"
 import type { Page, Paging } from "../Pages.ts"
 import * as RunRepairs from "./RunRepairs.ts"
-import type { Workflow } from "../Views.ts"
+import type { Hold, Workflow } from "../Views.ts"
 import { mistyped } from "@dkv/shards/base/OptionChecks"
 
-export type { Status, Step, Workflow as Run } from "../Views.ts"
+export type { Hold, Status, Step, Workflow as Run } from "../Views.ts"
 export type { Count, Details, Filter } from "./RunQueries.ts"
 export type { Action, Repaired } from "./RunRepairs.ts"
 
@@ -38,6 +39,29 @@ export const repair = (workflow: Named, id: string, action: RunRepairs.Action): 
 /** The same for all runs of a filter, which needs a name, a status or a label. A restart needs the status. */
 export const repairAll = (filter: RunQueries.Filter, action: RunRepairs.Action): Operation<RunRepairs.Repaired> =>
   Effect.flatMap(Effect.andThen(checkFields(filter), operator), (given) => RunRepairs.many(given, filter, action))
+
+/** Stops the runs of a workflow. They accept starts and events, and begin no step. A step that works may end. Returns all holds. */
+export const hold = (workflow: Named): Operation<Array<Hold>> => withName(workflow, RunHolds.hold)
+
+/** Ends that hold. An event that was sent meanwhile wins against a timeout that has become due. Returns the holds that are left. */
+export const release = (workflow: Named): Operation<Array<Hold>> => withName(workflow, RunHolds.release)
+
+/** Holds the runs of all workflows, and the timers of all actors. */
+export const holdAll = (): Operation<Array<Hold>> => Actors.use(({ store }) => RunHolds.hold(store, undefined))
+
+/** Ends the hold of `holdAll`, or that of a restore. The holds of single workflows stay. */
+export const releaseAll = (): Operation<Array<Hold>> => Actors.use(({ store }) => RunHolds.release(store, undefined))
+
+/** The holds that have not been released. */
+export const holds = (): Operation<Array<Hold>> => Actors.use(({ store }) => RunHolds.list(store))
+
+/** A missing argument must not stand for all workflows. */
+const withName = (workflow: Named | undefined, change: typeof RunHolds.hold): Operation<Array<Hold>> => {
+  const name: unknown = workflow && nameOf(workflow)
+  return typeof name === "string"
+    ? Actors.use(({ store }) => change(store, name))
+    : Effect.fail(AdminError.of("Invalid", "give a workflow or its name. For all of them, use holdAll or releaseAll"))
+}
 
 const fields: Readonly<Record<keyof (RunQueries.Filter & Paging), true>> = {
   name: true,

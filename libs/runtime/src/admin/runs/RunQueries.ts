@@ -23,6 +23,7 @@ import { earlierRoundOf, progressOf, roundOf, stackField, stackOf, stepOf, value
 import type { EarlierRound, Status, Step, Workflow } from "../Views.ts"
 import { type Kept, keptIn } from "@dkv/shards/streams/Format"
 import * as Remedies from "./Remedies.ts"
+import * as RunHolds from "./RunHolds.ts"
 import * as RunLists from "./RunLists.ts"
 import * as ConsistentReads from "../ConsistentReads.ts"
 import * as Layout1Sleeps from "@dkv/workflows/journal/Layout1Sleeps"
@@ -53,6 +54,8 @@ export interface Count {
   readonly count: number
   /** How many of them are failing, if any. */
   readonly failing?: number
+  /** They have not finished, and a hold stops them. */
+  readonly isHeld?: boolean
 }
 
 export interface Details extends Workflow {
@@ -93,13 +96,15 @@ export const list = Effect.fnUntraced(
   function*(store: Store, filter: Filter, paging: Pages.Paging): Effect.fn.Return<Pages.Page<Workflow>, Failure> {
     yield* check(filter)
     yield* checkIndex(store)
-    return yield* ConsistentReads.read(
+    const page = yield* ConsistentReads.read(
       store,
       Effect.fnUntraced(function*(lists) {
         const source = RunLists.sourceOf(lists, filter, yield* RunLists.groupsOf(lists, filter))
         return yield* Pages.list(source, paging, (key) => select(store, filter, RunIndex.entityAt(store, key)))
       })
     )
+    const holds = yield* RunHolds.list(store)
+    return { ...page, items: page.items.map((run) => RunHolds.marked(holds, run)) }
   }
 )
 
@@ -133,13 +138,14 @@ export const count = Effect.fnUntraced(
       })
     )
     for (const { count, failing, group } of groups) add(group, count, failing)
-    return [...counts.keys()].sort().map((key) => counts.get(key)!)
+    const holds = yield* RunHolds.list(store)
+    return [...counts.keys()].sort().map((key) => RunHolds.marked(holds, counts.get(key)!))
   }
 )
 
 export const show = Effect.fnUntraced(function*(store: Store, which: Execution): Effect.fn.Return<Details, Failure> {
   const journal = yield* load(store, which)
-  const view = viewOf({ ...journal, start: journal.start! })
+  const view = RunHolds.marked(yield* RunHolds.list(store), viewOf({ ...journal, start: journal.start! }))
   const entries = OpenSteps.entriesOf(journal)
   const isOpen = (entry: Format.Entry): boolean => OpenSteps.has(journal, entry)
   const events = [...journal.events.values()].filter(({ name }) => !name.startsWith(Format.clockPrefix)).map((
@@ -191,7 +197,10 @@ export const show = Effect.fnUntraced(function*(store: Store, which: Execution):
 
 /** A run without its steps. */
 export const get = (store: Store, which: Execution): Effect.Effect<Workflow, Failure> =>
-  Effect.map(find(store, which), viewOf)
+  Effect.flatMap(
+    find(store, which),
+    (found) => Effect.map(RunHolds.list(store), (holds) => RunHolds.marked(holds, viewOf(found)))
+  )
 
 /** Takes the id for an execution id, and then for a key. */
 export const find = Effect.fnUntraced(

@@ -26,6 +26,7 @@ import { withRank } from "@dkv/shards/storage/space/Overdraft"
 import { ranks } from "@dkv/shards/storage/space/Thresholds"
 import * as KeptSteps from "@dkv/workflows/owner/KeptSteps"
 import * as ShortRuns from "@dkv/workflows/journal/short/ShortRuns"
+import * as Seeds from "@dkv/workflows/journal/Seeds"
 import * as SharedJournal from "@dkv/workflows/journal/SharedJournal"
 
 export type Action =
@@ -327,12 +328,13 @@ const purge = (store: Store, which: Execution): Effect.Effect<void, Failure> =>
   )
 
 const purgeAll = Effect.fnUntraced(function*(store: Store, runs: ReadonlyArray<Execution>) {
-  const short: Array<RunRequests.Found> = []
-  const repaired = yield* each(runs, (which) =>
-    Effect.flatMap(
-      preparePurge(store, which),
-      (found) => found.start.result === undefined ? removeRun(store, found) : Effect.sync(() => void short.push(found))
-    ))
+  const all: Array<RunRequests.Found> = []
+  const repaired = yield* each(runs, (which) => Effect.map(preparePurge(store, which), (found) => void all.push(found)))
+  const { others = [], short = [] } = Object.groupBy(all, ({ start }) => start.result ? "short" : "others")
+  // One write counts them all. Otherwise each removal would make those of all others fail.
+  const finished = others.map(({ replied, start }) => ({ run: start.envelope.address, revision: replied }))
+  yield* Seeds.beforeRemoval(store, finished, "purge")
+  yield* Effect.forEach(others, (found) => removeRun(store, found), { concurrency: Limits.batchMax, discard: true })
   return yield* Effect.as(removeShortRuns(store, short), repaired)
 })
 

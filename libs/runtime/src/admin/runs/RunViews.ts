@@ -57,7 +57,9 @@ export const earlierRoundOf = (
   number,
   stoppedMillis: stoppedAt,
   payload,
-  steps: entries.map((entry) => stepOf(entry, false)).sort((one, other) => one.startedMillis - other.startedMillis),
+  steps: entries.filter((entry) => !Format.isMemo(entry)).map((entry) => stepOf(entry, false)).sort((one, other) =>
+    one.startedMillis - other.startedMillis
+  ),
   ...isAbridged && { isAbridged }
 })
 

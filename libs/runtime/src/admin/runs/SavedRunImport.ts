@@ -75,6 +75,7 @@ const startAt = (address: Address, start: Format.Row): Format.Row => ({
   ...start,
   envelope: { ...start.envelope, address, payload: Format.payloadOf(start) },
   heldKeys: undefined,
+  secretRevision: undefined,
   isFirstKey: undefined,
   isDirect: undefined,
   result: undefined

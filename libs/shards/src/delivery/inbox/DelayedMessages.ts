@@ -7,6 +7,7 @@ import { Signal } from "@dkv/protocol"
 import { Clock, Effect, type Semaphore } from "effect"
 import * as Limits from "../../base/Limits.ts"
 import { persistently } from "../../base/Retries.ts"
+import type { Holds } from "../../placement/Holds.ts"
 import { Changes } from "../../storage/Changes.ts"
 import type { Commits } from "../../storage/Commits.ts"
 import * as Layout from "../../storage/Layout.ts"
@@ -27,9 +28,10 @@ export class DelayedMessages {
   }
 
   /** @param moving is shared by all shards. It has a permit for each message that may be on its way. */
-  run(store: Store, commits: Commits, shard: string, moving: Semaphore.Semaphore): Effect.Effect<never> {
+  run(store: Store, commits: Commits, shard: string, moving: Semaphore.Semaphore, holds: Holds): Effect.Effect<never> {
     let limit: number = Limits.movedTimersMin
     const step = Effect.flatMap(Clock.currentTimeMillis, (now) => {
+      if (holds.isHeld()) return holds.untilTimersRun
       if (this.earliest === Infinity) return this.moved.wait
       if (this.earliest > now) return Effect.raceFirst(this.moved.wait, RuntimeClock.sleepUntil(this.earliest))
       this.earliest = Infinity

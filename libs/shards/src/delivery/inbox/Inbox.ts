@@ -4,6 +4,7 @@ import { Context, Effect, Latch, Option, Scope, Semaphore, References } from "ef
 import { Entity, type MessageStorage } from "effect/cluster"
 import * as Limits from "../../base/Limits.ts"
 import { persistently } from "../../base/Retries.ts"
+import type { Holds } from "../../placement/Holds.ts"
 import type { HeldLock } from "../../placement/ShardLocks.ts"
 import { type Commits, type Fences, orPersistenceError } from "../../storage/Commits.ts"
 import * as Layout from "../../storage/Layout.ts"
@@ -43,7 +44,8 @@ export interface Reader {
 export const make = Effect.fnUntraced(function*(
   store: Store,
   commits: Commits,
-  fences: Fences
+  fences: Fences,
+  holds: Holds
 ): Effect.fn.Return<Inbox, never, Scope.Scope> {
   const { client, layout } = store
   const scope = yield* Effect.scope
@@ -100,7 +102,8 @@ export const make = Effect.fnUntraced(function*(
       )
     const watching = Effect.catch(feed.watch(changed), ({ message }) => giveUp(message))
     yield* Effect.forkIn(watching, lock.scope)
-    yield* Effect.forkIn(feed.timers.run(store, commits, lock.shard, moving), lock.scope)
+    const timers = feed.timers.run(store, commits, lock.shard, moving, holds)
+    yield* Effect.forkIn(Effect.andThen(holds.catchUp(lock.revision), timers), lock.scope)
     yield* changed
   }, Effect.uninterruptible)
 

@@ -17,6 +17,7 @@ import * as Records from "@dkv/shards/storage/Records"
 import type { Store } from "@dkv/shards/storage/Store"
 import * as Format from "../Format.ts"
 import * as RunRequests from "../RunRequests.ts"
+import * as Seeds from "../Seeds.ts"
 import * as SharedLists from "./SharedLists.ts"
 
 export const completedOf = (
@@ -56,7 +57,9 @@ export const remove = (store: Store, commits: Commits, all: ReadonlyArray<RunReq
   const groups = Arr.groupBy(all, (found) => `${found.written}/${SharedLists.groupOf(finishedOf(found))}`)
   const removeGroup = (group: Arr.NonEmptyReadonlyArray<RunRequests.Found>) =>
     Effect.forEach(Arr.chunksOf(group, Limits.sharedListRunsMax), (some) => removeTogether(store, commits, some))
-  return Effect.forEach(Object.values(groups), removeGroup, { concurrency: Limits.batchMax }).pipe(
+  const finished = all.map(({ start, written }) => ({ run: start.envelope.address, revision: written }))
+  return Seeds.beforeRemoval(store, finished, "purge").pipe(
+    Effect.andThen(Effect.forEach(Object.values(groups), removeGroup, { concurrency: Limits.batchMax })),
     Effect.map((listed) => listed.flat(2)),
     orPersistenceError
   )

@@ -38,6 +38,7 @@ const notInFixture: ReadonlyArray<string> = [
 const addedLater: ReadonlyArray<string> = [
   "Format.Attempts.hasNoEffect",
   "Format.Entry.draws",
+  "Format.Entry.generation",
   "Format.Entry.hasAppended",
   "Format.Entry.isDropped",
   "Format.Entry.next",
@@ -53,6 +54,8 @@ const addedLater: ReadonlyArray<string> = [
   "Format.Row.result",
   "Format.Row.result.exit",
   "Format.Row.result.id",
+  "Format.Row.secretRevision",
+  "Format.Row.seed",
   "Format.Ended.isShort",
   "Message.Message.takesResult",
 
@@ -82,7 +85,8 @@ const addedLater: ReadonlyArray<string> = [
   "throw",
   "dkv/Retry",
   "dkv/Stray/",
-  "dkv/seed"
+  "dkv/seed",
+  "unseeded"
 ]
 
 /** They have served the replays of their layout. Today's replay needs none of them. */

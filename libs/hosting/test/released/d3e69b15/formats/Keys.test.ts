@@ -45,6 +45,9 @@ const keys: {
   retentions: ["retention/"],
   sharedJournal: ["journal/"],
   sharedLists: ["completed/"],
+  secrets: ["secret/"],
+  holds: ["hold/"],
+  holdOfAll: ["hold/all"],
 
   shard: ["shard/default:7/", "default:7"],
   inbox: ["shard/default:7/inbox/", "default:7"],
@@ -62,6 +65,8 @@ const keys: {
   finished: [`finished/replies/${time}/${request}`, "replies", 5, "8191"],
   ended: [`ended/a%2Fb/${time}/${request}`, "a/b", 5, "8191"],
   retention: ["retention/a%2Fb", "a/b"],
+  secret: ["secret/a%2Fb", "a/b"],
+  hold: ["hold/workflow/a%2Fb", "a/b"],
   state: [`state/${both}`, entity],
   result: [`result/${both}/a%2Fb`, entity, "a/b"],
   timerName: [`timer/${both}/a%2Fb`, entity, "a/b"],
