@@ -275,3 +275,18 @@ test("authorization is turned on and off behind the token", async (page) => {
   await page.getByTitle("Turn authorization on").waitFor()
   assert.strictEqual(await page.getByRole("dialog").count(), 0)
 })
+
+test("a hold marks the runs of its workflow, until the button releases it", async (page) => {
+  await open(page, "workflows?name=Bill")
+  await pressAll(page, "Hold", "Hold")
+  await see(page, "The runs of Bill are held.")
+  await page.getByRole("row", { name: /Bill · sound.*Held/ }).waitFor()
+  await checkLook(page, "held")
+  await open(page, "workflows")
+  await pressAll(page, "Hold all", "Hold all")
+  await poll(() => app.workflows.holds()).toHaveLength(2)
+  await app.workflows.releaseAll()
+  await page.getByText("All runs and timers are held.").waitFor({ state: "detached" })
+  await pressAll(page, "Release", "Release")
+  await poll(() => app.workflows.holds()).toEqual([])
+})

@@ -124,7 +124,7 @@ const ofRun = {
 const ofRunForPeople: Columns<Views.Workflow> = {
   name: ofRun.name,
   key: ({ id, key = id }) => Cells.text(key),
-  status: ({ failing, status }) => failing === undefined ? status : `${status}, failing`,
+  status: ({ failing, isHeld, status }) => [status, failing && "failing", isHeld && "held"].filter(Boolean).join(", "),
   started: ofRun.started,
   payload,
   outcome: ofRun.outcome
@@ -144,8 +144,16 @@ const labels = (run: Views.Workflow): string =>
 /** Without labels, the key stays the last column, where scripts expect it. */
 export const workflows = (page: Page<Views.Workflow>): Shown => {
   const more = page.items.some((run) => run.labels !== undefined) && { labels }
-  return paged<Views.Workflow>("workflows", { ...ofRun, ...more }, { ...ofRunForPeople, ...more })(page)
+  const shown = paged<Views.Workflow>("workflows", { ...ofRun, ...more }, { ...ofRunForPeople, ...more })(page)
+  return { ...shown, notes: Notes.ofHeld(page.items) }
 }
+
+export const holds = (items: ReadonlyArray<Views.Hold>): Shown =>
+  paged<Views.Hold>("holds", {
+    name: ({ name }) => name === undefined ? "--all" : Cells.text(name),
+    since: ({ sinceMillis }) => Cells.time(sinceMillis),
+    by: ({ isRestore }) => isRestore ? "restore" : "hold"
+  })({ items })
 
 export const streams = (items: ReadonlyArray<StreamQueries.Kept>): Shown =>
   paged<StreamQueries.Kept>("streams", {
@@ -154,7 +162,7 @@ export const streams = (items: ReadonlyArray<StreamQueries.Kept>): Shown =>
   })({ items })
 
 export const counts = (items: ReadonlyArray<RunQueries.Count>): Shown => ({
-  notes: Notes.ofCounts(items),
+  notes: [...Notes.ofCounts(items), ...Notes.ofHeld(items)],
   ...paged<RunQueries.Count>("counts", {
     name: ({ name }) => Cells.text(name),
     status: ({ status }) => status,
@@ -167,7 +175,12 @@ export const workflow = (details: RunQueries.Details): Shown => {
   const notes = (step: Views.Step): string => joined(step.kind === "workflow" ? notesOfRun(details) : notesOfStep(step))
   const table = Cells.table<Views.Step>([{ ...details, kind: "workflow" }, ...details.steps], { ...ofStep, notes })
   const rounds = details.earlierRounds?.flatMap(linesOfRound) ?? []
-  return { ...table, forPeople: table, json: details, notes: [...rounds, ...Notes.ofRun(details)] }
+  return {
+    ...table,
+    forPeople: table,
+    json: details,
+    notes: [...rounds, ...Notes.ofRun(details), ...Notes.ofHeld([details])]
+  }
 }
 
 const ofStep: Columns<Views.Step> = {
@@ -205,6 +218,7 @@ const notesOfRun = ({ key, parents, round, streams = [], unread, waits, ...run }
   `round ${round.number}${
     round.startedMillis === undefined ? "" : `, first step at ${Cells.time(round.startedMillis)}`
   }`,
+  run.isHeld && "held",
   failingStep(run),
   run.labels && `labels ${labels(run)}`,
   firstOf(waits.filter(({ isWorking }) => isWorking), ({ kind, name }) => `works on ${kind} ${name}`),

@@ -37,6 +37,11 @@ export const ofCounts = (counts: ReadonlyArray<RunQueries.Count>): Array<string>
     }: dkvctl workflows list --failing shows why`
   })
 
+export const ofHeld = (runs: ReadonlyArray<Pick<Views.Workflow, "name" | "isHeld">>): Array<string> => {
+  const names = [...new Set(runs.filter(({ isHeld }) => isHeld).map(({ name }) => Cells.text(name)))]
+  return names.length === 0 ? [] : [`the runs of ${names.join(", ")} are held: dkvctl workflows holds shows since when`]
+}
+
 interface Thrown {
   readonly title: string
   readonly stack: string | undefined

@@ -13,6 +13,7 @@ import * as CallCommands from "./CallCommands.ts"
 import * as Cells from "./Cells.ts"
 import * as FollowCommands from "./FollowCommands.ts"
 import { flags, handlers, type Names, optional, paging, text } from "./Group.ts"
+import * as HoldCommands from "./HoldCommands.ts"
 import * as SaveCommand from "./SaveCommand.ts"
 
 const group = Command.make("workflows").pipe(Command.withSharedFlags(flags))
@@ -245,7 +246,8 @@ export const workflows = group.pipe(
     skip,
     interrupt,
     kill,
-    purge
+    purge,
+    ...HoldCommands.of(handlers(group), name)
   ]),
   help(groupSummaries.workflows),
   Command.withExamples([

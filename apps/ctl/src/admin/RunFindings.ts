@@ -1,14 +1,33 @@
 /** What `dkvctl status` finds among the runs of an application. */
 import { Phrases } from "@dkv/protocol/internal"
-import { Counts, type Store } from "@dkv/runtime/internal/admin"
+import { Counts, RunHolds, type Store, type Views } from "@dkv/runtime/internal/admin"
 import { Effect } from "effect"
+import * as Text from "../terminal/Text.ts"
 
 export interface Finding {
-  readonly kind: "RunsStuck"
-  readonly severity: "note"
+  readonly kind: "RunsStuck" | "RunsHeld"
+  readonly severity: "note" | "warning"
   readonly members: ReadonlyArray<string>
   readonly message: string
   readonly advice: string
+}
+
+/** A hold that is forgotten stops the application, so it fails `status --check`. */
+export const ofHolds = (store: Store) => Effect.map(RunHolds.list(store), (holds) => holds.map(findingOf))
+
+const findingOf = ({ isRestore, name, sinceMillis }: Views.Hold): Finding => {
+  const held = name === undefined ? "All runs and timers" : `The runs of ${name}`
+  const since = `${isRestore ? "the restore at " : ""}${new Date(sinceMillis).toISOString()}`
+  const release = `dkvctl workflows release ${name ?? "--all"}`
+  return {
+    kind: "RunsHeld",
+    severity: "warning",
+    members: [],
+    message: Text.oneLine(Text.encode(`${held} are held since ${since}.`)),
+    advice: Text.oneLine(
+      Text.encode(isRestore ? `Send the lost events again, and then run ${release}.` : `To go on, run ${release}.`)
+    )
+  }
 }
 
 /** It is only a note. A deploy may wait for `status --check`, and must be able to bring the fix. */

@@ -1,4 +1,4 @@
-/** What `dkvctl status` finds in an application: runners that wait or cannot be reached, no runner at all, or runs that are stuck. */
+/** What `dkvctl status` finds in an application: runners that wait or cannot be reached, no runner at all, or runs that are held or stuck. */
 import type { Findings } from "@dkv/protocol"
 import { Application, Shards, type Views } from "@dkv/runtime/internal/admin"
 import { Config, Effect, Option } from "effect"
@@ -33,13 +33,18 @@ export const add: (
     if (!hasReplicas && runners.length === 0) return [noRunner(store.layout.prefix)]
     return [...(yield* Shards.unreachable(store)).map(findingOf), ...ofWaiting(runners)]
   })
-  const [ofRunners, ofRuns] = yield* Effect.all(
-    [orNone(findRunners), orNone(Effect.flatMap(open, RunFindings.of))],
+  const [ofRunners, ofHolds, ofRuns] = yield* Effect.all(
+    [
+      orNone(findRunners),
+      orNone(Effect.flatMap(open, RunFindings.ofHolds)),
+      orNone(Effect.flatMap(open, RunFindings.of))
+    ],
     { concurrency: "unbounded" }
   )
   return [
     ...findings.filter(({ severity }) => severity !== "note"),
     ...ofRunners.filter(({ severity }) => severity !== "note"),
+    ...ofHolds,
     ...ofRuns,
     ...ofRunners.filter(({ severity }) => severity === "note"),
     ...findings.filter(({ severity }) => severity === "note")

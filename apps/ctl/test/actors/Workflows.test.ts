@@ -253,3 +253,24 @@ it.live("show ends with the remedy for a blocked run", () =>
     const { error, text } = yield* dkvctl("workflows", "show", "Order", "ask", "-w", "table")
     assert.include(text + error, "To drop a wrong event, restart from its wait.")
   }).pipe(Effect.provide(world)))
+
+it.live("a hold shows in each list and in the status, until its release", () =>
+  Effect.gen(function*() {
+    const { cluster, control, dkvctl, exitCode, json, reaches, start } = yield* setUp
+    const findings = RunnerFindings.add(cluster, { members: [{} as never], findings: [] })
+    for (const wrong of [[], ["Order", "--all"]]) assert.strictEqual(yield* exitCode("workflows", "hold", ...wrong), 2)
+    assert.strictEqual(yield* exitCode("workflows", "hold", "Ordre"), 3)
+    assert.strictEqual((yield* dkvctl("workflows", "hold", "Order")).text, "OK\n")
+    assert.lengthOf((yield* json("workflows", "hold", "--all")).holds, 2)
+    assert.match((yield* dkvctl("workflows", "holds")).text, /^--all\t2.*\thold\nOrder\t2.*\thold\n$/)
+    yield* start("ask")
+    for (const command of [["list"], ["count"], ["show", "Order", "ask"]]) {
+      assert.include((yield* dkvctl("workflows", ...command)).error, "the runs of Order are held")
+    }
+    assert.include((yield* dkvctl("workflows", "release", "--all")).error, "Order is still held")
+    assert.deepInclude((yield* findings).at(-1), { kind: "RunsHeld", severity: "warning" })
+    assert.isEmpty(control.seen)
+    yield* dkvctl("workflows", "release", "Order")
+    yield* reaches("Order", "ask", ({ status }) => status === "suspended")
+    assert.isEmpty(yield* findings)
+  }).pipe(Effect.provide(world)))

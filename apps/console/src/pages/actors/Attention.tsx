@@ -59,7 +59,7 @@ export const Tiles = (props: Props): JSX.Element | false => {
 }
 
 const tilesOf = ({ prefix, totals }: Props): ReadonlyArray<JSX.Element | false> => {
-  const { blocked, failed, failingRuns = 0, runners, runs, slow } = totals
+  const { blocked, failed, failingRuns = 0, holds = [], runners, runs, slow } = totals
   const tile = (title: string, tone: Tone, advice: string, view: string, filter: Address.Params = {}): JSX.Element => (
     <a key={title} class={`tile ${tone}`} href={Address.href("actors", { prefix, view, ...filter })}>
       <strong>{title}</strong> <small>{advice}</small>
@@ -68,6 +68,14 @@ const tilesOf = ({ prefix, totals }: Props): ReadonlyArray<JSX.Element | false> 
   const { count } = Format
   return [
     runners === 0 && tile("No runner", "bad", "All work waits", "runners"),
+    ...holds.map(({ name }) =>
+      tile(
+        `${name === undefined ? "All runs are" : `${name} is`} held`,
+        "bad",
+        "Waiting for you to release",
+        "workflows"
+      )
+    ),
     runs.blocked > 0 &&
     tile(count(runs.blocked, "blocked run"), "bad", "Waiting for code that fits", "workflows", { status: "blocked" }),
     runs.paused > 0 &&

@@ -17,6 +17,7 @@ import {
   type Details,
   durationOf,
   FailingBadge,
+  HeldBadge,
   keyOf,
   type Relative,
   RunLink,
@@ -37,7 +38,7 @@ export const RunPage = (props: ViewProps): JSX.Element => {
           <Card
             title={
               <>
-                <Title run={run} /> <StatusBadge status={run.status} /> <FailingBadge {...run} />
+                <Title run={run} /> <StatusBadge status={run.status} /> <FailingBadge {...run} /> <HeldBadge {...run} />
               </>
             }
             actions={
@@ -95,7 +96,8 @@ export const RunPage = (props: ViewProps): JSX.Element => {
 }
 
 /** What an interrupt waits for. */
-const stoppingOf = ({ hasUndone, status, waits }: Details): string => {
+const stoppingOf = ({ hasUndone, isHeld, status, waits }: Details): string => {
+  if (isHeld === true) return "The interrupt waits for the release of the hold."
   const step = waits.find(({ kind }) => kind !== "event" && kind !== "sleep")
   const awaited = status === "blocked"
     ? "code that can replay the run"

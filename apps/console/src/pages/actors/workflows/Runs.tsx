@@ -33,6 +33,9 @@ export const StatusBadge = ({ status }: { readonly status: Status }): JSX.Elemen
 export const FailingBadge = ({ failing }: Pick<Run, "failing">): JSX.Element | undefined =>
   failing && <Badge tone="warning">Failing</Badge>
 
+export const HeldBadge = ({ isHeld }: Pick<Run, "isHeld">): JSX.Element | false =>
+  isHeld === true && <Badge tone="warning">Held</Badge>
+
 /** The same counts, of only the failing runs. */
 export const failingOf = (counts: Counts["counts"]): Counts["counts"] =>
   counts.flatMap((each) => each.failing === undefined ? [] : { ...each, count: each.failing })
@@ -68,7 +71,7 @@ export const columnsOf = (prefix: string, within: Address.Params = { prefix }): 
   Run: (run) => <RunLink prefix={prefix} run={run} />,
   Status: ({ status, waitsFor, ...run }) => (
     <>
-      <StatusBadge status={status} /> <FailingBadge {...run} />
+      <StatusBadge status={status} /> <FailingBadge {...run} /> <HeldBadge {...run} />
       {waitsFor !== undefined && (
         <p>
           <small>

@@ -10,6 +10,7 @@ import { Links } from "../../../ui/Parts.tsx"
 import { Tiles, type Totals } from "../Attention.tsx"
 import { Start } from "../Calls.tsx"
 import { Listing, type ViewProps } from "../Listing.tsx"
+import { Hold, HoldNotices } from "./Holds.tsx"
 import { labelsIn, paramsOf } from "./Labels.tsx"
 import { Many } from "./Many.tsx"
 import { RunPage } from "./RunPage.tsx"
@@ -38,6 +39,7 @@ const List = (props: ViewProps): JSX.Element => {
     const totals = await Rest.get<Totals>("actors/totals", { prefix })
     return { totals, ...totals.hasAllRuns && await Rest.get<Counts>("actors/workflow-counts", query) }
   }, isScan ? Limits.scanPollMillis : Limits.slowPollMillis).reading?.data ?? {}
+  const holds = totals?.holds ?? []
   const countsOf = (status: string | undefined, failing: true | undefined) =>
     counts && (failing ? failingOf(counts) : counts).filter((each) => each.status === (status ?? each.status))
   const link = (title: string, own?: string, ownFailing?: true) => ({
@@ -64,7 +66,8 @@ const List = (props: ViewProps): JSX.Element => {
   }
   return (
     <section class="card" aria-label="Workflows">
-      {isWhole && totals && <Tiles prefix={prefix} totals={totals} />}
+      <HoldNotices prefix={prefix} holds={holds} />
+      {isWhole && totals && <Tiles prefix={prefix} totals={{ ...totals, holds: [] }} />}
       <div class="toolbar crowded">
         <Filter page="workflows" keep={{ prefix, status, failing: within.failing }}>
           <Field label="Workflow" name="name" initial={name} suggestions={counts?.map(({ name }) => name)} isOptional />
@@ -83,6 +86,7 @@ const List = (props: ViewProps): JSX.Element => {
           <Field label="Started before" name="until" initial={until} example="such as 2026-03-01" isOptional />
         </Filter>
         <Start {...props} />
+        {!holds.some((hold) => hold.name === name) && <Hold prefix={prefix} name={name} />}
       </div>
       <Links
         kind="segments"
