@@ -6,6 +6,7 @@ import { DkvNode, NodeRestore } from "@dkv/member/node"
 import { Clock, Console, Effect, type FileSystem, Schema } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { flags } from "./Flags.ts"
+import * as HoldAdvice from "./HoldAdvice.ts"
 import * as Log from "./Log.ts"
 import { translationOf } from "./GivenSettings.ts"
 import * as RestoreTarget from "./RestoreTarget.ts"
@@ -27,7 +28,9 @@ const description = `Makes a new cluster from a backup: a file of dkvctl backup-
   starts with that URL in DKV_BACKUP_URL then continues the backup. Without the URL, it is a copy.
 
   The new cluster has its own id. Its revisions begin at the time of day in microseconds, above those of the backup and
-  of earlier restores, so check the clock first. Old revisions cannot be read, and client sessions and watches begin anew.`
+  of earlier restores, so check the clock first. Old revisions cannot be read, and client sessions and watches begin anew.
+
+  The runs and timers of applications are held, until dkvctl workflows release --all.`
 
 const optional = (name: string, metavar: string, text: string) =>
   Flag.String(name).pipe(Flag.withMetavar(metavar), Flag.withDescription(text), Flag.withDefault(undefined))
@@ -85,6 +88,7 @@ export const command = Command.make(
 
 interface Restored {
   readonly clusterId: string
+  readonly held: ReadonlyArray<string>
   readonly revision: number
   /** When the file was saved, or the time of the last restored write. */
   readonly time: string
@@ -95,8 +99,9 @@ interface Restored {
 const fromFile = (settings: Settings, path: string): Effect.Effect<Restored, RestoreFailure, FileSystem.FileSystem> =>
   Effect.mapBoth(NodeRestore.run(path, DkvNode.fromConfig(settings)), {
     onFailure: notRestored(path),
-    onSuccess: ({ about, clusterId }) => ({
+    onSuccess: ({ about, clusterId, held }) => ({
       clusterId,
+      held,
       revision: about.revision,
       time: Printable.escape(about.savedAt)
     })
@@ -106,7 +111,13 @@ const fromUrl = (settings: Settings, target: RestoreTarget.Target): Effect.Effec
   const url = settings.backupUrl!
   return Effect.mapBoth(NodeRestore.fromUrl(DkvNode.fromConfig(settings), target), {
     onFailure: notRestored(url),
-    onSuccess: ({ at, clusterId, revision }) => ({ clusterId, revision, time: RestoreTarget.isoOf(at), url })
+    onSuccess: ({ at, clusterId, held, revision }) => ({
+      clusterId,
+      held,
+      revision,
+      time: RestoreTarget.isoOf(at),
+      url
+    })
   })
 }
 
@@ -116,7 +127,7 @@ const notRestored = (source: string) => (cause: { readonly message: string }): R
 /** All that a successful restore prints. */
 const reportOf = (
   { dataDirectory, initialCluster, name }: Settings,
-  { clusterId, revision, time, url }: Restored
+  { clusterId, held, revision, time, url }: Restored
 ): string => {
   const others = initialCluster.map((listed) => listed.name).filter((other) => other !== name)
   const rest = others.length === 0
@@ -130,6 +141,7 @@ const reportOf = (
     ...url === undefined ? [] : [
       `its last restored write is of ${time}. To replace the old cluster, stop that, and start with DKV_BACKUP_URL=${url}. ` +
       "To look at a copy, start without DKV_BACKUP_URL and its key"
-    ]
+    ],
+    ...HoldAdvice.of(held, time)
   ].join("\n")
 }

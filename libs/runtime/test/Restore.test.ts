@@ -4,11 +4,12 @@ import { listOf, start } from "@dkv/fixtures/Members"
 import { Restore } from "@dkv/member"
 import { BackupFile } from "@dkv/protocol"
 import { assert } from "@effect/vitest"
-import { Effect, Fiber, FileSystem, Layer, Option, Schema, Stream } from "effect"
+import { Effect, Fiber, Layer, Option, Schema, Stream } from "effect"
 import { Rpc } from "effect/rpc"
 import { DurableClock, Workflow } from "effect/workflow"
 import { createHash } from "node:crypto"
 import { Actor, DurableStream, Workflows } from "../src/index.ts"
+import { fileOf } from "./Backups.ts"
 import * as Runners from "./Runners.ts"
 import { test } from "./Virtual.ts"
 
@@ -37,15 +38,6 @@ const Order = Workflow.make("Order", {
 const orders = Order.toLayer(({ id }) => Effect.as(DurableClock.sleep({ name: "pack", duration: "90 seconds" }), id))
 
 const Quick = Workflow.make("Quick", { payload: { id: Schema.String }, idempotencyKey: ({ id }) => id })
-
-/** A file system that has only these bytes, for any path. */
-const fileOf = (bytes: Uint8Array) => {
-  let at = 0
-  const readAlloc = (size: number) => Effect.sync(() => Option.liftPredicate(bytes.subarray(at, at += size), isFilled))
-  const stat = Effect.succeed({ size: bytes.length })
-  return FileSystem.layerNoop({ open: () => Effect.succeed({ readAlloc, stat } as unknown as FileSystem.File) })
-}
-const isFilled = ({ length }: Uint8Array): boolean => length > 0
 
 const open = Effect.gen(function*() {
   const cluster = yield* Runners.make

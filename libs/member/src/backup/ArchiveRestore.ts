@@ -2,6 +2,7 @@
 import { Effect } from "effect"
 import * as Restore from "./Restore.ts"
 import type { Options } from "../identity/MemberIdentity.ts"
+import * as ApplicationHolds from "../repair/ApplicationHolds.ts"
 import type { Parts } from "../Parts.ts"
 import type { MemberRecord } from "../identity/MemberRecord.ts"
 import type { Archive, Failure } from "../archive/Archive.ts"
@@ -9,6 +10,8 @@ import * as Replay from "../archive/Replay.ts"
 
 export interface Restored extends Pick<Replay.Reached, "at" | "revision"> {
   readonly clusterId: string
+  /** The prefixes of the applications. All their runs and timers are held. */
+  readonly held: ReadonlyArray<string>
 }
 
 export const run = Effect.fnUntraced(function*<E, R>(
@@ -19,6 +22,7 @@ export const run = Effect.fnUntraced(function*<E, R>(
 ): Effect.fn.Return<Restored, E | Failure | Restore.RestoreError | Restore.Errors, R | MemberRecord> {
   const end = yield* Replay.endFor(archive, target)
   const isWhole = (target.at ?? target.revision) === undefined
+  const held: Array<string> = []
   let reached!: Replay.Reached
   const clusterId = yield* Restore.makeMember<E, R, Failure | Restore.Errors, never>(
     parts,
@@ -30,7 +34,8 @@ export const run = Effect.fnUntraced(function*<E, R>(
           digest: `${history}-${term}-${index}`,
           continues: { history, folder, spans, index, term, ...isWhole && { end: end.number } }
         }
-      })
+      }),
+    ApplicationHolds.commands(held)
   )
-  return { clusterId, at: reached.at, revision: reached.revision }
+  return { clusterId, held, at: reached.at, revision: reached.revision }
 })

@@ -95,7 +95,6 @@ const restore = Effect.fnUntraced(function*<E, R>(self: MemberIdentity, parts: D
     parts,
     self.options,
     record,
-    { isHeld: false },
     (member) => Replay.run(archive, end, {}, member)
   )
   const own = yield* append(self, archive, end, { ...reached, cluster })

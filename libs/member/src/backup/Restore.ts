@@ -28,6 +28,13 @@ export type Fill<A, E, R> = (
   member: Configuration.Member
 ) => Effect.Effect<A, E, R | StateMachine.StateMachine | KvReader>
 
+/** Makes further commands for the filled state, such as those of `ApplicationHolds`. */
+export type More = Effect.Effect<
+  ReadonlyArray<Uint8Array>,
+  StateMachine.StateMachineError,
+  KvReader | StateMachine.StateMachine
+>
+
 export interface Filled {
   /** It tells this data from that of other backups. */
   readonly digest: string
@@ -43,7 +50,8 @@ export const run = <E, R, E2, R2>(
   options: Options,
   read: (
     onPart: (part: Uint8Array) => Effect.Effect<void, StateMachine.StateMachineError>
-  ) => Effect.Effect<unknown, E2, R2>
+  ) => Effect.Effect<unknown, E2, R2>,
+  more?: More
 ): Effect.Effect<string, E | E2 | RestoreError | Errors, R | R2 | MemberRecord> =>
   makeMember<E, R, E2 | StateMachine.StateMachineError, R2>(parts, options, () =>
     Effect.scoped(Effect.gen(function*() {
@@ -52,13 +60,14 @@ export const run = <E, R, E2, R2>(
       yield* read((part) => Effect.andThen(Effect.sync(() => hash.update(part)), writer.write(part)))
       yield* writer.commit
       return { digest: hash.digest("hex").slice(0, 16) }
-    })))
+    })), more)
 
 /** The same for any source. The member has no record before everything else is complete. */
 export const makeMember = Effect.fnUntraced(function*<E, R, E2, R2>(
   parts: Pick<Parts<E, R>, "log" | "state">,
   options: Options,
-  fill: Fill<Filled, E2, R2>
+  fill: Fill<Filled, E2, R2>,
+  more?: More
 ): Effect.fn.Return<string, E | E2 | RestoreError | Errors, R | R2 | MemberRecord> {
   const { initialCluster, name, witness = false } = options
   if (witness) {
@@ -79,7 +88,7 @@ export const makeMember = Effect.fnUntraced(function*<E, R, E2, R2>(
     clusterId: Option.some(clusterId),
     pending: initialCluster.map((listed) => listed.name).filter((other) => other !== name)
   }
-  const { continues, digest, revision } = yield* writeData(parts, options, record, { isHeld: true }, fill)
+  const { continues, digest, revision } = yield* writeData(parts, options, record, fill, more)
   yield* records.save({
     ...record,
     hasLog: true,
@@ -89,13 +98,13 @@ export const makeMember = Effect.fnUntraced(function*<E, R, E2, R2>(
   return clusterId
 })
 
-/** Writes the state and the log for this record, which has the id of the new cluster. With `isHeld`, its runs and timers wait. */
+/** Writes the state and the log for this record, which has the id of the new cluster. */
 export const writeData = <E, R, A, E2, R2>(
   parts: Pick<Parts<E, R>, "log" | "state">,
   { clientAddress, name, peerAddress }: Options,
   record: Record,
-  { isHeld }: { readonly isHeld: boolean },
-  fill: Fill<A, E2, R2>
+  fill: Fill<A, E2, R2>,
+  more: More = Effect.succeed([])
 ): Effect.Effect<A & { readonly revision: number }, E | E2 | Errors, R | R2> =>
   Effect.gen(function*() {
     const id = record.memberId
@@ -104,7 +113,8 @@ export const writeData = <E, R, A, E2, R2>(
     yield* Offline.adoptState(member)
     const commands = [
       yield* RevisionSkip.command(Option.getOrThrow(record.clusterId)),
-      ...yield* RunnerLeases.revocations
+      ...yield* RunnerLeases.revocations,
+      ...yield* more
     ]
     yield* Offline.takeOverState(id, commands, RevisionSkip.level)
     return { ...filled, revision: yield* (yield* KvReader).revision }

@@ -17,10 +17,13 @@ import * as MemberOptions from "../config/MemberOptions.ts"
 import * as NodeArchive from "./NodeArchive.ts"
 import * as NodeParts from "./NodeParts.ts"
 import * as Restore from "../backup/Restore.ts"
+import * as ApplicationHolds from "../repair/ApplicationHolds.ts"
 
 export interface Restored {
   readonly clusterId: string
   readonly about: BackupFile.About
+  /** The prefixes of the applications. All their runs and timers are held. */
+  readonly held: ReadonlyArray<string>
 }
 
 /**
@@ -50,8 +53,12 @@ export const run = Effect.fnUntraced(
     }
     const about = yield* read(() => Effect.void)
     yield* FormerBackups.check(file, about)
-    const clusterId = yield* into(options.dataDirectory, (parts) => Restore.run(parts, full, read))
-    return { about, clusterId } satisfies Restored
+    const held: Array<string> = []
+    const clusterId = yield* into(
+      options.dataDirectory,
+      (parts) => Restore.run(parts, full, read, ApplicationHolds.commands(held))
+    )
+    return { about, clusterId, held } satisfies Restored
   }
 )
 

@@ -31,7 +31,7 @@ const prefixOfProcess = (keys: ReadonlyArray<string>): string | undefined =>
   keys.flatMap((key) => /^(.*)machine\/(?:leased\/)?\d+$/s.exec(key)?.[1] ?? [])[0]
 
 /** Other programs may have keys with such names too. */
-const isApplication = Effect.fnUntraced(function*(prefix: string) {
+export const isApplication = Effect.fnUntraced(function*(prefix: string) {
   const key = Buffer.from(`${prefix}settings`, "latin1")
   const [found] = yield* (yield* KvReader).read([{ key, end: new Uint8Array(), limit: 1, reverse: false }])
   return found?._tag === "Range" && found.kvs.some(({ value }) => Buffer.from(value).includes(`"shardsPerGroup":`))

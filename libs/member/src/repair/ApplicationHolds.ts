@@ -1,0 +1,54 @@
+/**
+ * Holds all runs and timers of each application in restored data. Otherwise the timeouts of lost events would fire at the start, and
+ * cancel orders that were paid. The keys are those of `Layout.ts` and `Holds.ts` in `libs/shards`, below any prefix.
+ */
+import { Command, KvReader } from "@dkv/kv"
+import { SpaceLimit } from "@dkv/protocol/internal"
+import { ClusterLevel, Offline, type StateMachine } from "@dkv/raft"
+import { Clock, Effect, Option } from "effect"
+import { isApplication } from "./RunnerLeases.ts"
+
+/** The keys of one read. */
+const pageKeys = 10_000
+
+const settings = Buffer.from("/settings")
+
+/** The commands that hold them. It adds the prefix of each application to `prefixes`. Data without an application gets no command. */
+export const commands = Effect.fnUntraced(function*(prefixes: Array<string>): Effect.fn.Return<
+  ReadonlyArray<Uint8Array>,
+  StateMachine.StateMachineError,
+  KvReader | StateMachine.StateMachine
+> {
+  const value = Buffer.from(JSON.stringify({ isHeld: true, at: yield* Clock.currentTimeMillis, isRestore: true }))
+  // The backup may be that of a full store.
+  const level = ClusterLevel.of(Option.getOrThrow(yield* Offline.inspectState).configuration)
+  const overdraft = level < SpaceLimit.overdraftLevel ? undefined : SpaceLimit.overdraftPartsMax
+  return (yield* applications).map((prefix) => {
+    prefixes.push(prefix.toString())
+    const success = [{ _tag: "Put", key: Buffer.concat([prefix, Buffer.from("hold/all")]), value } as const]
+    return Command.encodeTransaction({ _tag: "Transaction", conditions: [], success, failure: [], overdraft })
+  })
+})
+
+/** There is no list of them, and one that has no process has no lease. So it looks at each key. */
+const applications = Effect.gen(function*() {
+  const { read } = yield* KvReader
+  const found: Array<Buffer> = []
+  for (let key: Uint8Array = Uint8Array.of(0);;) {
+    const [page] = yield* read([{
+      key,
+      end: Uint8Array.of(0),
+      limit: pageKeys,
+      reverse: false,
+      details: { keysOnly: true }
+    }])
+    if (page?._tag !== "Range") return yield* Effect.die(`the restored keys cannot be read: ${page?.message}`)
+    for (const { key } of page.kvs) {
+      if (!settings.equals(key.subarray(-settings.length))) continue
+      const prefix = Buffer.from(key.subarray(0, 1 - settings.length))
+      if (yield* isApplication(prefix.toString("latin1"))) found.push(prefix)
+    }
+    if (!page.more) return found
+    key = Buffer.concat([page.kvs.at(-1)!.key, Uint8Array.of(0)])
+  }
+})
