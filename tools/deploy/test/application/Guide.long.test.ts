@@ -93,6 +93,7 @@ it.skipIf(process.platform !== "linux")(
       })
     }
     await follow("Restore")
+    await follow("After a restore")
     await countsTo(4, 1)
     await hasThreeVoters()
 
