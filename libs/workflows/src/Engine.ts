@@ -128,7 +128,7 @@ export const make = (given: Parts): Engine => {
       caller: fiber.getRef(CallingUser)
     }
     const differs: Differs = (found) => given?.mayDiffer !== true && FirstPayload.differs(found, start, written)
-    if (isRequest) return yield* Effect.as(StartWithOptions.request(parts, start, given), executionId)
+    if (isRequest) return yield* Effect.as(StartWithOptions.request(parts, parts.stamp(start), given), executionId)
     if (body !== undefined && transaction === undefined) {
       const name = Format.childNameOf(Format.referenceOf(envelope.address))
       if (!discard) Steps.checkNotHeld(body, { kind: "child", name }, rulesOf(workflow, payload))

@@ -108,10 +108,10 @@ export const start = Effect.fnUntraced(function*(access: Access, row: Format.Row
       : () => Undelivered.messageOf(access, address, row.ownKey, { name: "start", input: { start: row, given } })
     return yield* send(access, row, undefined, notice, Seeds.checkInCommit(layout, row, nextId))
   }
-  const stamped = row.secretRevision === undefined ? row : yield* Seeds.stampNow(store, row)
-  return yield* send(access, { ...stamped, isListed: true }, ({ expected, writes }) => {
-    if (stamped.secretRevision !== undefined) expected.set(Seeds.keyOf(layout, address), stamped.secretRevision)
-    writes.set(listingOf(layout, row, "running"), new Uint8Array())
+  const stamped = yield* Seeds.stampAgain(store, row)
+  return yield* send(access, { ...stamped, isListed: true }, (changes) => {
+    Seeds.expect(layout, changes, stamped)
+    changes.writes.set(listingOf(layout, row, "running"), new Uint8Array())
   })
 }, orPersistenceError)
 

@@ -19,7 +19,7 @@ import { Effect, Option } from "effect"
 import { hash } from "node:crypto"
 import * as Limits from "@dkv/shards/base/Limits"
 import { isFull } from "@dkv/shards/base/Retries"
-import type { Keyed } from "@dkv/shards/storage/Changes"
+import type { Changes, Keyed } from "@dkv/shards/storage/Changes"
 import type { Entity, Layout } from "@dkv/shards/storage/Layout"
 import * as Records from "@dkv/shards/storage/Records"
 import { withRank } from "@dkv/shards/storage/space/Overdraft"
@@ -53,16 +53,21 @@ export const stamp = (start: Format.Row, stored: Client.KeyValue | undefined, pr
   return { ...start, seed, secretRevision: stored.modRevision }
 }
 
-/** The same with the present secret. The commit of that start must expect its `secretRevision`. */
-export const stampNow = (
+/** The same with the present secret. A start without a stamp stays as it is: it is that of a child, or an older release has stored it. */
+export const stampAgain = (
   { client, layout }: Store,
   start: Format.Row,
   previous?: Format.Row
 ): Effect.Effect<Format.Row, ClientError> =>
-  Effect.map(
+  start.secretRevision === undefined ? Effect.succeed(start) : Effect.map(
     client.get(keyOf(layout, start.envelope.address)),
     (stored) => stamp(start, Option.getOrUndefined(stored), previous)
   )
+
+/** Adds the condition of rule 2 to the commit of a start. */
+export const expect = (layout: Layout, { expected }: Changes, { envelope, secretRevision }: Format.Row): void => {
+  if (secretRevision !== undefined) expected.set(keyOf(layout, envelope.address), secretRevision)
+}
 
 /** A child needs no secret, because the key of the step that starts it is new in each run of its parent. */
 export const ofChild = (parentSeed: string | undefined, stepKey: string, { digest }: Format.Row): string | undefined =>

@@ -148,9 +148,8 @@ const begin = Effect.fnUntraced(function*(
   const { requestId } = next.start.envelope
   const isFirst = oldest === undefined || oldest.start.envelope.requestId === requestId
   const envelope = { ...next.start.envelope, address, requestId: isFirst ? requestId : access.nextId() }
-  const isChild = next.start.origin !== undefined
   const start: Format.Row = {
-    ...isChild ? next.start : yield* Seeds.stampNow(access.store, next.start, found?.start),
+    ...yield* Seeds.stampAgain(access.store, next.start, found?.start),
     envelope,
     isListed: true,
     replacedAt: found && Math.max(found.replied, next.revision),
@@ -160,7 +159,7 @@ const begin = Effect.fnUntraced(function*(
   yield* commits.attempt((changes) => {
     const { expected, writes } = changes
     expected.set(layout.replacement(address), replacementRevision).set(next.key, next.revision)
-    if (!isChild) expected.set(Seeds.keyOf(layout, address), start.secretRevision!)
+    Seeds.expect(layout, changes, start)
     if (remove === undefined) expected.set(key, 0)
     else remove.fill(changes)
     // A handler may have sent an interrupt to a run that was removed before its commit.
