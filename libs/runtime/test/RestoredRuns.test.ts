@@ -181,6 +181,9 @@ test(
     const before = yield* client
     yield* before.put("eu/shop/settings", Option.getOrThrow(yield* before.get("actors/settings")).value)
     yield* before.put("editor/settings", "{}")
+    // More than one read takes.
+    const others = Array.from({ length: 10_000 }, (_, at) => `data/${at}`)
+    yield* Effect.forEach(others, (key) => before.put(key, ""), { concurrency: 1000, discard: true })
     assert.deepStrictEqual(yield* restore(yield* backup, { holds: true }), ["actors/", "eu/shop/"])
     const keys = (yield* Stream.runCollect((yield* client).stream({ prefix: "e" }))).map(({ key }) => Buffer.from(key))
     assert.deepStrictEqual(keys.map(String), ["editor/settings", "eu/shop/hold/all", "eu/shop/settings"])
