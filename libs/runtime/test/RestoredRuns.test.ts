@@ -25,6 +25,8 @@ const Bill = Workflow.make("Bill", {
 const payload = { id: Schema.String }
 const Receipt = Workflow.make("Receipt", { payload, idempotencyKey: ({ id }) => id })
 const Order = Workflow.make("Order", { payload, success: Schema.String, idempotencyKey: ({ id }) => id })
+const Race = Workflow.make("Race", { payload, success: Schema.String, idempotencyKey: ({ id }) => id })
+const Nap = Workflow.make("Nap", { payload, idempotencyKey: ({ id }) => id })
 const Paid = DurableDeferred.make("Paid")
 const Clerk = Actor.make("Clerk", { state: Schema.Null, initial: null, calls: [Rpc.make("Begin")] })
 
@@ -54,6 +56,13 @@ const open = Effect.fnUntraced(function*(options: Partial<Actors.Options> = {}, 
     Order.toLayer(() =>
       Effect.map(Workflows.wait(Paid, { timeout: "20 seconds" }), (paid) => Option.isSome(paid) ? "paid" : "cancelled")
     ),
+    Race.toLayer(() =>
+      Effect.race(
+        Effect.as(Workflows.sleep("limit", "20 seconds"), "cancelled"),
+        Effect.as(Workflows.wait(Paid), "paid")
+      )
+    ),
+    Nap.toLayer(() => Workflows.sleep("nap", "20 seconds")),
     Clerk.toLayer(() => ({ Begin: () => Effect.asVoid(Bill.execute(bill, { discard: true })) }))
   )
   // The lease outlasts the restore.
@@ -62,23 +71,25 @@ const open = Effect.fnUntraced(function*(options: Partial<Actors.Options> = {}, 
   const client = Effect.flatMap(Effect.suspend(() => member.ready), ({ client }) => Effect.succeed(client))
   const backup = Effect.flatMap(client, ({ backup }) => Effect.map(Stream.runCollect(backup), Buffer.concat))
   /** Returns the prefixes that it has held. */
-  const restore = Effect.fnUntraced(function*(bytes: Uint8Array, { downMillis = 0, holds = false } = {}) {
-    yield* Effect.andThen(member.stop, Effect.sleep(downMillis))
-    const disk = makeDisk()
-    const held: Array<string> = []
-    const seat = { name: "a", peerAddress: "a:2380", clientAddress: "a", initialCluster: listOf(["a"]) }
-    yield* Restore.run(
-      { log: disk.parts.log!, state: disk.parts.state! },
-      { ...seat, initialClusterState: "new", forceNewCluster: false },
-      (onPart) => Effect.provide(Effect.scoped(BackupFile.read("", createHash("sha256"), onPart)), fileOf(bytes)),
-      holds ? ApplicationHolds.commands(held) : undefined
-    ).pipe(Effect.provide(disk.parts.record!))
-    member = yield* start("a", ["a"], undefined, disk)
-    isRestored = true
-    // The runner needs a new lease.
-    yield* Effect.andThen(member.ready, Effect.sleep(30_000))
-    return held
-  })
+  const restore = Effect.fnUntraced(
+    function*(bytes: Uint8Array, { downMillis = 0, holds = false, isAutomatic = false } = {}) {
+      yield* Effect.andThen(member.stop, Effect.sleep(downMillis))
+      const disk = makeDisk()
+      const held: Array<string> = []
+      const seat = { name: "a", peerAddress: "a:2380", clientAddress: "a", initialCluster: listOf(["a"]) }
+      yield* Restore.run(
+        { log: disk.parts.log!, state: disk.parts.state! },
+        { ...seat, initialClusterState: "new", forceNewCluster: false },
+        (onPart) => Effect.provide(Effect.scoped(BackupFile.read("", createHash("sha256"), onPart)), fileOf(bytes)),
+        holds ? ApplicationHolds.commands(held) : isAutomatic ? ApplicationHolds.graces : undefined
+      ).pipe(Effect.provide(disk.parts.record!))
+      member = yield* start("a", ["a"], undefined, disk)
+      isRestored = true
+      // The runner needs a new lease.
+      yield* Effect.andThen(member.ready, Effect.sleep(30_000))
+      return held
+    }
+  )
   /** All keys and random values of the steps that follow. */
   const valuesOf = Effect.fnUntraced(function*(action: Effect.Effect<unknown, unknown, Actors.Services>) {
     seen.length = 0
@@ -156,6 +167,42 @@ test(
     assert.strictEqual(yield* run(Order.execute({ id: "a" })), "paid")
   }),
   300_000
+)
+
+for (const workflow of [Order as unknown as typeof Race, Race]) {
+  test(
+    `after an automatic restore, only a run that waits for an event is late: ${workflow._tag}`,
+    Effect.fnUntraced(function*() {
+      const { backup, restore, run } = yield* open()
+      for (const id of ["a", "b"]) yield* run(workflow.execute({ id }, { discard: true }))
+      yield* Effect.andThen(run(Nap.execute({ id: "a" }, { discard: true })), Effect.sleep(5000))
+      yield* restore(yield* backup, { downMillis: 75_000, isAutomatic: true })
+      assert.isEmpty(yield* run(Workflows.holds()))
+      const soon = Effect.timeout(40_000)
+      yield* soon(run(Nap.execute({ id: "a" })))
+      assert.strictEqual(yield* soon(run(workflow.execute({ id: "new" }))), "cancelled")
+      yield* run(Workflows.emit(workflow, "a", Paid, undefined))
+      assert.strictEqual(yield* soon(run(workflow.execute({ id: "a" }))), "paid")
+      assert.strictEqual(yield* run(workflow.execute({ id: "b" })), "cancelled")
+    }),
+    600_000
+  )
+}
+
+test(
+  "an automatic restore keeps the secret for the repeated starts, and the hold of an operator",
+  Effect.fnUntraced(function*() {
+    const { backup, restore, run, valuesOf } = yield* open({ retention: { workflows: "1 minute" } })
+    yield* run(Bill.execute({ id: "old", cents: 1 }))
+    const saved = yield* backup
+    const first = yield* valuesOf(execute)
+    yield* restore(saved, { downMillis: 75_000, isAutomatic: true })
+    assert.deepStrictEqual(yield* Effect.delay(valuesOf(execute), 60_000), first)
+    yield* run(Workflows.holdAll())
+    yield* restore(yield* backup, { isAutomatic: true })
+    assert.lengthOf(yield* run(Workflows.holds()), 1)
+  }),
+  600_000
 )
 
 test(

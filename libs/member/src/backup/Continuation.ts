@@ -10,6 +10,7 @@ import * as MemberId from "../identity/MemberId.ts"
 import type { MemberIdentity } from "../identity/MemberIdentity.ts"
 import type { Continued } from "../identity/MemberRecord.ts"
 import * as Bootstrap from "../membership/Bootstrap.ts"
+import * as ApplicationHolds from "../repair/ApplicationHolds.ts"
 import type { Parts } from "../Parts.ts"
 import * as Archive from "../archive/Archive.ts"
 import * as Bases from "../archive/Bases.ts"
@@ -95,7 +96,8 @@ const restore = Effect.fnUntraced(function*<E, R>(self: MemberIdentity, parts: D
     parts,
     self.options,
     record,
-    (member) => Replay.run(archive, end, {}, member)
+    (member) => Replay.run(archive, end, {}, member),
+    ApplicationHolds.graces
   )
   const own = yield* append(self, archive, end, { ...reached, cluster })
   if (!own) return `another process has written to ${url} during the restore`

@@ -124,6 +124,9 @@ export const countedPurgesMax = 256
 /** After the release of a restore's hold, retention removes no run for this time. Lost starts can be repeated meanwhile. */
 export const restoreGraceMillis = 3_600_000
 
+/** After an automatic restore, lost events may be sent again for so long before their waits time out. */
+export const eventGraceMillis: number = 5 * 60_000
+
 /** The failed messages of an application. They have no retention. An inbox whose message would be one more waits. */
 export const failedMessagesMax = 10_000
 

@@ -20,6 +20,14 @@ export interface Hold {
   readonly at: number
   /** A restore has begun it. */
   readonly isRestore?: true | undefined
+  /** That restore was automatic, and has held nothing. */
+  readonly isAutomatic?: true | undefined
+}
+
+/** After an automatic restore at `since`, the timeouts of earlier waits for events fire at `until` or later. */
+export interface Grace {
+  readonly since: number
+  readonly until: number
 }
 
 /** The holds as a runner knows them. A `type` is that of the entity of a run. */
@@ -28,6 +36,7 @@ export interface Holds {
   readonly isHeld: (type?: string) => boolean
   /** The end of the last hold of this type, or 0. */
   readonly releasedAt: (type: string) => number
+  readonly grace: () => Grace | undefined
   readonly listen: (changed: () => void) => void
   readonly untilTimersRun: Effect.Effect<void>
   /**
@@ -42,6 +51,7 @@ export interface Holds {
 export const none: Holds = {
   isHeld: () => false,
   releasedAt: () => 0,
+  grace: () => undefined,
   listen: () => {},
   untilTimersRun: Effect.void,
   catchUp: () => Effect.void
@@ -72,6 +82,10 @@ export const make = Effect.fnUntraced(function*(store: Store): Effect.fn.Return<
   return {
     isHeld,
     releasedAt: (type) => Math.max(byType.get(undefined)?.at ?? 0, byType.get(type)?.at ?? 0),
+    grace: () => {
+      const hold = byType.get(undefined)
+      return hold?.isAutomatic && { since: hold.at, until: hold.at + Limits.eventGraceMillis }
+    },
     listen: cache.listen,
     untilTimersRun: cache.until(() => !isHeld()),
     catchUp: (revision) =>

@@ -3,6 +3,7 @@
  * the journal before it sends a `Wake`.
  */
 import { hash } from "node:crypto"
+import type { Grace } from "@dkv/shards/placement/Holds"
 import * as Format from "../journal/Format.ts"
 import type { Journal } from "../journal/Journal.ts"
 import type { Action, Note } from "./Action.ts"
@@ -28,6 +29,7 @@ export interface Setting {
   readonly replaysAtEnd: boolean
   /** The end of the last hold of its workflow. See `Waits.ts`. */
   readonly releasedAt?: number
+  readonly grace?: Grace | undefined
   /** Whether the body has added one. */
   readonly hasFinalizers: () => boolean
 }
@@ -38,6 +40,7 @@ export class State implements Setting {
   readonly assumed: ReadonlySet<string>
   readonly replaysAtEnd: boolean
   readonly releasedAt: number
+  readonly grace: Grace | undefined
   readonly hasFinalizers: () => boolean
   readonly cursor: Cursor
   readonly numbering: Numbering = new Numbering()
@@ -85,12 +88,16 @@ export class State implements Setting {
   /** The reads of states since the run has begun to stop. */
   lateReads = 0
 
-  constructor(journal: Journal, { assumed, followsCrash, hasFinalizers, releasedAt = 0, replaysAtEnd }: Setting) {
+  constructor(
+    journal: Journal,
+    { assumed, followsCrash, grace, hasFinalizers, releasedAt = 0, replaysAtEnd }: Setting
+  ) {
     this.journal = journal
     this.followsCrash = followsCrash && !journal.isUndoing
     this.assumed = assumed
     this.replaysAtEnd = replaysAtEnd
     this.releasedAt = releasedAt
+    this.grace = grace
     this.hasFinalizers = hasFinalizers
     this.cursor = new Cursor(journal)
     this.olderTimers = journal.entries.values().some(({ readings }) => readings)

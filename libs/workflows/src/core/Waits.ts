@@ -32,7 +32,7 @@ export const run = (state: State, step: Step): void => {
     return state.steps.move(step, "parked")
   }
   const at = endOf(state, step)
-  if (at === undefined) return state.waitUntil(step, step.entry.dueAt)
+  if (at === undefined) return state.waitUntil(step, dueOf(state, step))
   if (step.parent !== undefined) return finish(state, step)
   step.readyAt = at
   step.heldMillis = heldMillisOf(state, step)
@@ -92,7 +92,7 @@ export const inOrder = (state: State, steps: Array<Step>): Array<Step> => {
 
 /** An event that was stored before a deadline wins against it, so it counts as a little earlier. */
 const endOf = (state: State, step: Step): number | undefined => {
-  const { dueAt = Infinity } = step.entry
+  const dueAt = dueOf(state, step) ?? Infinity
   return hasCome(state, step)
     ? Math.min(sentAtOf(state, step)!, state.now) - 0.5
     : dueAt <= state.now
@@ -105,17 +105,26 @@ const endOf = (state: State, step: Step): number | undefined => {
  *
  *     A restore has lost "Paid". Its timeout is due at 10:00, an operator sends it again at 10:05, and releases the run at 10:10.
  */
-const deadlineOf = ({ releasedAt }: State, { entry: { dueAt = Infinity } }: Step): number => Math.max(dueAt, releasedAt)
+const deadlineOf = (state: State, step: Step): number => Math.max(dueOf(state, step) ?? Infinity, state.releasedAt)
 
-/** How far a hold has moved the deadline that ends this wait. */
+/**
+ * An automatic restore begins no hold. So a run that waits for an event gets some time for one that is sent again. Its sleeps wait
+ * too, because one may be the timeout in a race.
+ */
+const dueOf = ({ grace, steps }: State, { entry: { dueAt, startedAt } }: Step): number | undefined => {
+  if (grace === undefined || dueAt === undefined || dueAt >= grace.until || startedAt > grace.since) return dueAt
+  return steps.open.values().some(({ request }) => request.kind === "event") ? grace.until : dueAt
+}
+
+/** How far a hold or a restore has moved the deadline that ends this wait. */
 const heldMillisOf = (state: State, step: Step): number => {
-  const { entry: { dueAt = Infinity }, request } = step
-  return dueAt >= state.releasedAt || request.wait === undefined || hasCome(state, step) ? 0 : state.releasedAt - dueAt
+  const { entry: { dueAt }, request } = step
+  return dueAt === undefined || request.wait === undefined || hasCome(state, step) ? 0 : deadlineOf(state, step) - dueAt
 }
 
 /** The clock of the sender counts only if the run looks late, as after an outage. */
 const hasCome = (state: State, step: Step): boolean => {
-  const [sentAt, { dueAt = Infinity }] = [sentAtOf(state, step), step.entry]
+  const [sentAt, dueAt = Infinity] = [sentAtOf(state, step), dueOf(state, step)]
   return sentAt !== undefined && (state.now < dueAt || sentAt < deadlineOf(state, step) + 1 || step.hasEarlyEvent)
 }
 

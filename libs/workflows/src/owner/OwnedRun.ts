@@ -511,6 +511,7 @@ export class OwnedRun {
       {
         assumed: guards.assumed,
         followsCrash: this.isInDoubt === true,
+        grace: shared.holds.grace(),
         releasedAt: shared.holds.releasedAt(this.address.entityType),
         replaysAtEnd: Context.get(definition.context, IdleRunMillis) === 0
       }
