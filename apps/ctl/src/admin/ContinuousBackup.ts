@@ -15,7 +15,10 @@ export const list = Effect.fnUntraced(function*(url: string | undefined) {
   const { format } = yield* Session.settings
   const typed = url === undefined ? (yield* variable("DKV_BACKUP_URL")) ?? (yield* urlOfCluster) : argumentOf(url)
   const archive = yield* open(typed)
-  yield* Answer.print(format, listOf(archive.bucket.url, yield* orFailed(ArchiveReader.end(archive))))
+  const end = yield* orFailed(ArchiveReader.end(archive))
+  yield* Answer.print(format, listOf(archive.bucket.url, end))
+  const damage = yield* orFailed(ArchiveReader.damageOf(archive, end))
+  if (damage !== undefined) return yield* failed(`${damage}, so a restore may not reach the last write`)
 })
 
 /** Exit code 0 needs equal hashes, unless the user has asked for no comparison. */
@@ -78,7 +81,10 @@ const hashOfCluster = (
   })))
 
 const listOf = (url: string, { ageMillis, bases, head }: End): Answer.Answer => {
-  const views = bases.map(({ at, bytes, cluster, revision, version }) => ({
+  // A restored cluster goes on with the base of its restore.
+  const views = bases.filter(({ earlier }, at) => at === 0 || earlier.length === 0).map((
+    { at, bytes, cluster, revision, version }
+  ) => ({
     at: isoOf(at),
     revision,
     bytes,

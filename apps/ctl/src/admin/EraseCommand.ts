@@ -5,7 +5,7 @@
  * count only if it has led until they are done.
  */
 import type { Admin } from "@dkv/protocol"
-import { Effect } from "effect"
+import { Effect, Option } from "effect"
 import { Command } from "effect/cli"
 import * as Answer from "../Answer.ts"
 import type { Cluster } from "../cluster/Cluster.ts"
@@ -59,7 +59,14 @@ const eraseAll = Effect.fnUntraced(function*(cluster: Cluster["Service"], revisi
   const firstTerm = yield* term
   const first = yield* ask(cluster, leader, revision)
   if (first.error !== undefined) {
-    return { members: [first], objection: `the leader ${leader.name} is not done, and the others come after it` }
+    const status = yield* Effect.option(cluster.status(leader.clientAddress))
+    const waits = Option.getOrUndefined(status)?.continuousBackup === undefined
+      ? ""
+      : ". It waits while its continuous backup is behind"
+    return {
+      members: [first],
+      objection: `the leader ${leader.name} is not done, and the others come after it${waits}`
+    }
   }
   // A member may have joined meanwhile. A witness has no data, and neither has a reserved place.
   const others = (yield* cluster.members).members.filter(({ id, name, role }) =>

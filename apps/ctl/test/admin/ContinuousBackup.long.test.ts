@@ -134,6 +134,9 @@ it.live("dkv restore goes back to a time or a revision, and only reads the bucke
     // The old writer has been silent for long.
     for (const file of objects) Fs.utimesSync(file, 1, 1)
     Fs.rmSync(`${cwd}/data`, { recursive: true })
+    // A member that has only waited leaves nothing that a restore must keep.
+    const waiting = yield* dkv([], { DKV_BACKUP_URL: `file://${cwd}/unmounted` })
+    yield* Effect.andThen(waiting.logs("it waits until it can use"), waiting.stop("SIGKILL"))
     yield* restore([url, `--to-revision=${revision}`])
     yield* start
     assert.strictEqual((yield* ctl("get a")).text, "1")

@@ -13,7 +13,11 @@ import * as Limits from "./Limits.ts"
 import type { Bucket, BucketError } from "./Bucket.ts"
 
 /** The backup cannot be used, and another attempt would not help. The message names the object or the setting. */
-export class ArchiveError extends Schema.TaggedError<ArchiveError>()("ArchiveError", { message: Schema.String }) {}
+export class ArchiveError extends Schema.TaggedError<ArchiveError>()("ArchiveError", {
+  message: Schema.String,
+  /** The object is sound, but a newer version has written it. */
+  isOfNewer: Schema.optional(Schema.Boolean)
+}) {}
 
 export type Failure = ArchiveError | BucketError
 
@@ -48,15 +52,15 @@ export const make = (bucket: Bucket, { key, windowMillis = Limits.windowMillis }
               : open(seal, name, Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)),
             {
               onSuccess: Effect.succeed,
-              onFailure: (why) => Effect.fail(faulty(bucket, name, why))
+              onFailure: (why) => Effect.fail(faulty(bucket, name, why, why.endsWith(useNewer)))
             }
           )
       )
   }
 }
 
-export const faulty = ({ url }: Bucket, name: string, why: string): ArchiveError =>
-  new ArchiveError({ message: `the object ${name} of ${url} ${why}` })
+export const faulty = ({ url }: Bucket, name: string, why: string, isOfNewer?: boolean): ArchiveError =>
+  new ArchiveError({ message: `the object ${name} of ${url} ${why}`, isOfNewer })
 
 /** Fails if the server lets a second writer replace an object. Two writers could then mix their histories. */
 export const checkServer = Effect.fnUntraced(function*({ bucket }: Archive): Effect.fn.Return<void, Failure> {
@@ -72,6 +76,8 @@ export const checkServer = Effect.fnUntraced(function*({ bucket }: Archive): Eff
 const readme = "This is a continuous backup of dkv. It needs all its objects. dkv removes the old ones itself.\n"
 
 const format = 1
+
+const useNewer = "use a newer version"
 
 interface Seal {
   readonly head: Buffer
@@ -97,7 +103,7 @@ const open = (seal: Seal, name: string, bytes: Buffer): Result.Result<Uint8Array
   }
   const found = head.subarray(0, magic.length).equals(magic) ? head[magic.length] ?? 0 : 0
   return found > format
-    ? Result.fail(`has format ${found}, and this program reads ${format}: use a newer version`)
+    ? Result.fail(`has format ${found}, and this program reads ${format}: ${useNewer}`)
     : damaged
 }
 

@@ -60,13 +60,55 @@ export const isDue = (
   own: Pick<Records.Base, "cluster" | "version" | "at">
 ): boolean => {
   const { at, bytes, cluster, version } = bases.at(-1)!
-  const isHeavy = own.at - at >= Limits.baseMillisMin && head.weight >= Math.max(bytes, Limits.baseWeightMin)
-  return isHeavy || own.at - at >= Limits.baseMillisMax || cluster !== own.cluster || version !== own.version
+  // The clock may have been set back.
+  const ageMillis = Math.abs(own.at - at)
+  const isHeavy = ageMillis >= Limits.baseMillisMin && head.weight >= Math.max(bytes, Limits.baseWeightMin)
+  return isHeavy || ageMillis >= Limits.baseMillisMax || cluster !== own.cluster || version !== own.version
 }
 
-/** The newest base from before the window, and all later ones. */
-export const kept = (all: ReadonlyArray<Records.Base>, windowStart: number): ReadonlyArray<Records.Base> =>
-  all.slice(Math.max(all.findLastIndex(({ at }) => at <= windowStart), 0))
+/** The newest base from before the window, and all later ones. The clock of the bucket has to agree, since that of a member may jump. */
+export const kept = Effect.fnUntraced(function*(
+  { bucket, windowMillis }: Archive,
+  all: ReadonlyArray<Records.Base>,
+  now: number
+): Effect.fn.Return<ReadonlyArray<Records.Base>, BucketError> {
+  for (let first = all.findLastIndex(({ at }) => at <= now - windowMillis); first > 0; first--) {
+    const [part] = yield* bucket.list({ prefix: all[first]!.folder, limit: 1 })
+    if (part !== undefined && part.ageMillis >= windowMillis) return all.slice(first)
+  }
+  return all
+})
+
+/** The name of an object that a restore of this end needs, and that the bucket lacks. It reads none, so it finds no other damage. */
+export const missing = Effect.fnUntraced(function*(
+  { bucket }: Archive,
+  { bases, number }: Records.End
+): Effect.fn.Return<string | undefined, BucketError> {
+  const { earlier, folder, from, parts } = bases.at(-1)!
+  let lacking = yield* firstMissing(bucket, folder, undefined, parts, (at) => partOf(folder, at))
+  for (const span of [...earlier, { from, to: number }]) {
+    const [after, count] = [Records.nameOf(span.to + 1), span.to - span.from + 1]
+    lacking ??= yield* firstMissing(bucket, Records.folder, after, count, (at) => Records.nameOf(span.to - at))
+  }
+  return lacking
+})
+
+/** The names have the order of a list. */
+const firstMissing = Effect.fnUntraced(
+  function*(bucket: Bucket, prefix: string, after: string | undefined, count: number, nameAt: (at: number) => string) {
+    for (let at = 0; at < count;) {
+      const limit = Math.min(count - at, pageMax)
+      const page = yield* bucket.list({ prefix, after: at === 0 ? after : nameAt(at - 1), limit })
+      const names = new Set(page.map(({ name }) => name))
+      for (const end = at + limit; at < end; at++) if (!names.has(nameAt(at))) return nameAt(at)
+    }
+    return undefined
+  }
+)
+
+/** For a base that no record can have named. */
+export const discard = ({ bucket }: Archive, folder: string): Effect.Effect<void, BucketError> =>
+  removeAll(bucket, folder, undefined)
 
 /**
  * Removes what none of these bases needs. `number` is that of the record which has named them.

@@ -20,7 +20,13 @@ export const lookMillis = 2000
 export const retryMillisMax = 10_000
 
 /** A writer looks at the end of the history this often, even if its appends succeed. So it notices a bucket that was emptied. */
-export const checkMillis: number = 10 * minute
+export const checkMillis: number = minute
+
+/** It lists the objects that a restore would need this often. */
+export const auditMillis: number = 10 * minute
+
+/** The search for the end and its bases passes over so many damaged records. */
+export const damagedRecordsMax = 20
 
 /** A member with data waits this long for the bucket before it serves. */
 export const startMillis = 3000

@@ -6,7 +6,7 @@
 import { ClusterLevel, Entry } from "@dkv/raft"
 import { Effect, Option, Schema } from "effect"
 import { hash } from "node:crypto"
-import { type Archive, type Failure, faulty } from "./Archive.ts"
+import { type Archive, type ArchiveError, type Failure, faulty } from "./Archive.ts"
 import type { BucketError } from "./Bucket.ts"
 import * as Limits from "./Limits.ts"
 
@@ -83,6 +83,8 @@ export interface End extends Omit<Record, "entries"> {
   readonly bases: ReadonlyArray<Base>
   /** When it was found. */
   readonly ageMillis: number
+  /** One of those two records cannot be read. An earlier one stands in, so `head` or `bases` may be out of date. */
+  readonly damage?: ArchiveError | undefined
 }
 
 export const folder = "log/"
@@ -115,7 +117,7 @@ export const read = Effect.fnUntraced(function*(archive: Archive, number: number
   let at = 4 + view.getUint32(0)
   const head = Option.getOrUndefined(decodeHead(new TextDecoder().decode(bytes.subarray(4, at))))
   if (head === undefined || head.level > ClusterLevel.known) {
-    return yield* faulty(archive.bucket, nameOf(number), "was written by a newer version of dkv: use that one")
+    return yield* faulty(archive.bucket, nameOf(number), "was written by a newer version of dkv: use that one", true)
   }
   const entries: Array<Entry.Entry> = []
   while (at < bytes.length) {
@@ -136,20 +138,30 @@ export const newest = ({ bucket }: Archive): Effect.Effect<Pick<End, "number" | 
       : Effect.fail(faulty(bucket, found.name, "is no part of a backup: remove it, or choose another URL"))
   })
 
-/** The end as it was when this record was the newest. */
-export const endAt = Effect.fnUntraced(
-  function*(
-    archive: Archive,
-    { ageMillis, number }: Pick<End, "number" | "ageMillis">
-  ): Effect.fn.Return<End, Failure> {
-    const { head } = yield* read(archive, number)
-    const bases = head.bases ?? (yield* read(archive, head.catalogue)).head.bases!
-    return { number, head, bases, ageMillis }
+/** Fails if none of the last records can be read, as with a wrong key. */
+export const end = Effect.fnUntraced(function*(archive: Archive): Effect.fn.Return<End | undefined, Failure> {
+  const found = yield* newest(archive)
+  if (found === undefined) return undefined
+  let damage: ArchiveError | undefined
+  let left = Limits.damagedRecordsMax
+  let head: Head | undefined
+  for (let { number } = found; number > 0 && left > 0;) {
+    const result = yield* Effect.result(read(archive, number))
+    if (result._tag === "Success") {
+      const { bases, catalogue } = result.success.head
+      head ??= result.success.head
+      if (bases !== undefined) return { ...found, head, bases, damage }
+      number = catalogue
+    } else if (result.failure._tag === "BucketError" || result.failure.isOfNewer === true) {
+      return yield* result.failure
+    } else {
+      damage ??= result.failure
+      number--
+      left--
+    }
   }
-)
-
-export const end = (archive: Archive): Effect.Effect<End | undefined, Failure> =>
-  Effect.flatMap(newest(archive), (found) => found === undefined ? Effect.undefined : endAt(archive, found))
+  return head === undefined ? yield* damage! : { ...found, head, bases: [], damage }
+})
 
 const decodeHead = Schema.decodeUnknownOption(Schema.fromJsonString(Head))
 

@@ -37,17 +37,24 @@ export const run = Effect.fnUntraced(function*(
   target: Target,
   member: Configuration.Member
 ): Effect.fn.Return<Reached, Errors, Needs> {
-  const base = yield* baseFor(archive, end, target)
-  yield* Effect.scoped(Effect.gen(function*() {
-    const writer = yield* (yield* StateMachine.StateMachine).install
-    yield* Stream.runForEach(Bases.chunksOf(archive, base), writer.write)
-    yield* writer.commit
-  }))
+  const [newest, ...older] = yield* basesFor(archive, end, target)
+  const { base, damage } = yield* install(archive, newest!, older)
   const replay = new Replay(archive, end, member, yield* KvReader, yield* Offline.replayer, base.at)
   for (const span of base.earlier) yield* replay.follow(span, {})
-  const to = yield* replay.follow({ from: base.from, to: end.number, index: Infinity }, target)
+  const to = yield* Effect.catchTag(
+    replay.follow({ from: base.from, to: end.number, index: Infinity }, target),
+    "ArchiveError",
+    (error) =>
+      Effect.flatMap(replay.reader.revision, (revision) => withLastSound(archive, error, revision, replay.writtenAt))
+  )
   const { index, term } = replay.replayer.applied()
   const revision = yield* replay.reader.revision
+  if (damage !== undefined && replay.isCutShort) {
+    return yield* withLastSound(archive, damage, revision, replay.writtenAt)
+  }
+  if (damage !== undefined) {
+    yield* Effect.logWarning(`${damage.message}. An older base and its records have had all data`)
+  }
   if (revision !== (target.revision ?? revision)) {
     return yield* new ArchiveError({
       message: `${archive.bucket.url} does not have revision ${target.revision}. The nearest one is ${revision}`
@@ -57,49 +64,67 @@ export const run = Effect.fnUntraced(function*(
   return { history: end.head.history, folder: base.folder, spans, index, term, revision, at: replay.writtenAt }
 })
 
-/**
- * The end of the history. With a target, a damaged object at the end does no harm, so the record before it stands in. A replay that
- * needs that object still fails there. Fails if the history does not reach back to the target.
- */
+/** The end of the history. Fails if that does not reach back to the target. */
 export const endFor = Effect.fnUntraced(
   function*(archive: Archive, target: Target): Effect.fn.Return<Records.End, Failure> {
-    const newest = yield* Bases.patiently(Records.newest(archive))
-    if (newest === undefined) return yield* new ArchiveError({ message: `${archive.bucket.url} has no backup` })
-    const at = (number: number) => Bases.patiently(Records.endAt(archive, { ...newest, number }))
-    const end = yield* Effect.catchTag(
-      at(newest.number),
-      "ArchiveError",
-      (error) =>
-        (target.at ?? target.revision) === undefined || newest.number === 1
-          ? Effect.fail(error)
-          : Effect.mapBoth(at(newest.number - 1), {
-            onSuccess: (end) => ({ ...end, ...newest }),
-            onFailure: () => error
-          })
-    )
-    return yield* Effect.as(baseFor(archive, end, target), end)
+    const end = yield* Bases.patiently(Records.end(archive))
+    if (end === undefined) return yield* new ArchiveError({ message: `${archive.bucket.url} has no backup` })
+    return yield* Effect.as(basesFor(archive, end, target), end)
   }
 )
 
-const baseFor = (
-  { bucket }: Archive,
-  { bases }: Records.End,
+/** Those before the target, the newest first. There is at least one. */
+const basesFor = (
+  { bucket: { url } }: Archive,
+  { bases, damage }: Records.End,
   target: Target
-): Effect.Effect<Records.Base, ArchiveError> => {
-  const base = bases.findLast(({ at, revision }) =>
+): Effect.Effect<ReadonlyArray<Records.Base>, ArchiveError> => {
+  const last = bases.findLastIndex(({ at, revision }) =>
     at <= (target.at ?? at) && revision <= (target.revision ?? revision)
   )
-  if (base !== undefined) return Effect.succeed(base)
-  const { at, revision } = bases[0]!
-  const begin = `${DateTime.formatIso(DateTime.makeUnsafe(at))}, with revision ${revision}`
-  return Effect.fail(new ArchiveError({ message: `${bucket.url} does not reach back so far. It begins at ${begin}` }))
+  if (last >= 0) return Effect.succeed(bases.slice(0, last + 1).reverse())
+  const [first] = bases
+  const message = first === undefined
+    ? damage?.message ??
+      `${url} has no backup yet, because its first base was never completed. To begin an empty store, choose another URL`
+    : `${url} does not reach back so far. It begins at ${isoOf(first.at)}, with revision ${first.revision}`
+  return Effect.fail(new ArchiveError({ message }))
 }
+
+/** Installs the newest base that is sound. */
+const install = (
+  archive: Archive,
+  base: Records.Base,
+  older: ReadonlyArray<Records.Base>,
+  damage?: ArchiveError
+): Effect.Effect<{ readonly base: Records.Base; readonly damage: ArchiveError | undefined }, Errors, Needs> =>
+  Effect.scoped(Effect.gen(function*() {
+    const writer = yield* (yield* StateMachine.StateMachine).install
+    yield* Stream.runForEach(Bases.chunksOf(archive, base), writer.write)
+    return yield* Effect.as(writer.commit, { base, damage })
+  })).pipe(
+    Effect.catchTag(
+      "ArchiveError",
+      (error) =>
+        older.length === 0 ? Effect.fail(damage ?? error) : install(archive, older[0]!, older.slice(1), damage ?? error)
+    )
+  )
+
+const withLastSound = ({ bucket }: Archive, { message }: ArchiveError, revision: number, at: number): ArchiveError =>
+  new ArchiveError({
+    message: `${message}. The writes until ${isoOf(at)} are whole. ` +
+      `To give up the later ones, run dkv restore ${bucket.url} --to-revision ${revision}`
+  })
+
+const isoOf = (millis: number): string => DateTime.formatIso(DateTime.makeUnsafe(millis))
 
 /** Mutable. */
 class Replay {
   readonly reader: KvReader["Service"]
   replayer: Offline.Replayer
   writtenAt: number
+  /** The records have ended at a gap in the log, or at a restore. Only a later base goes on from there. */
+  isCutShort = false
   private readonly archive: Archive
   private readonly end: Records.End
   private readonly member: Configuration.Member
@@ -128,7 +153,8 @@ class Replay {
     const fetch = (number: number) => Effect.result(Bases.patiently(Records.read(this.archive, number)))
     const apply = (record: Records.Record) => {
       // Another cluster has gone on from here, with a base of its own.
-      if (record.head.cluster !== (first ??= record.head).cluster) return Effect.succeed(false)
+      this.isCutShort = record.head.cluster !== (first ??= record.head).cluster
+      if (this.isCutShort) return Effect.succeed(false)
       to = record.number
       return Effect.gen(() => this.apply(record, span, target))
     }
@@ -170,8 +196,8 @@ class Replay {
       }
     }
     const { index } = this.replayer.applied()
-    // After a gap in the log, the history goes on with a later base.
-    return revision < wanted && index < span.index && index >= head.last.index &&
-      (head.marks.length > 0 || head.at <= until)
+    if (revision >= wanted || index >= span.index || (head.marks.length === 0 && head.at > until)) return false
+    this.isCutShort = index < head.last.index
+    return !this.isCutShort
   }
 }

@@ -13,6 +13,8 @@ export interface Leader extends Cluster {
   readonly writer: string
   readonly term: number
   readonly appliedIndex: number
+  /** Its log begins after this index. */
+  readonly previousIndex: number
   /** Its own entry at the index of the end, if its log has that. */
   readonly entry: Position | undefined
 }
@@ -22,7 +24,7 @@ export interface Leader extends Cluster {
  * - `Anew`: it may append after a new base.
  * - `Replaced`: another process has continued this history, so the member has to stop.
  * - `Other`: the history is that of another store.
- * - `Wait`: the cluster that it was recovered from still writes.
+ * - `Wait`: the last writer may still run, and may not be of this cluster.
  */
 export type Verdict =
   | { readonly _tag: "Own" | "Anew" }
@@ -40,8 +42,7 @@ export const ofCluster = (url: string, end: End, { cluster, formerClusters }: Cl
         "Give this store a URL of its own. To go on with that backup, start with an empty data directory"
     }
   }
-  const reason = whyNotSilent(url, end)
-  return reason === undefined ? { _tag: "Anew" } : { _tag: "Wait", reason }
+  return afterSilence(url, end)
 }
 
 /**
@@ -49,6 +50,8 @@ export const ofCluster = (url: string, end: End, { cluster, formerClusters }: Cl
  *
  * 1. It is confirmed, so none of those has led in its term or in a later one.
  * 2. It has applied all that they have committed, and committed entries are the same on all of them.
+ *
+ * It has no such proof if the newest record is damaged, or if its log has lost that entry. Then it waits for silence.
  */
 export const ofLeader = (url: string, end: End, leader: Leader): Verdict => {
   const verdict = ofCluster(url, end, leader)
@@ -56,9 +59,17 @@ export const ofLeader = (url: string, end: End, leader: Leader): Verdict => {
   const { last, term, writer } = end.head
   const { entry = last } = leader
   const isSame = entry.term === last.term && entry.digest === (last.digest ?? entry.digest)
-  return (writer !== leader.writer && term >= leader.term) || last.index > leader.appliedIndex || !isSame
-    ? replaced(url, "another copy of this data directory")
-    : verdict
+  const isOfOther = writer !== leader.writer
+  if ((isOfOther && term >= leader.term) || last.index > leader.appliedIndex || !isSame) {
+    return replaced(url, "another copy of this data directory")
+  }
+  const isUnproven = end.damage !== undefined || (last.index > 0 && last.index < leader.previousIndex)
+  return isOfOther && isUnproven ? afterSilence(url, end) : end.damage === undefined ? verdict : { _tag: "Anew" }
+}
+
+const afterSilence = (url: string, end: End): Verdict => {
+  const reason = whyNotSilent(url, end)
+  return reason === undefined ? { _tag: "Anew" } : { _tag: "Wait", reason }
 }
 
 /** Undefined once the last writer counts as gone. */

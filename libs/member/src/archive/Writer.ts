@@ -60,7 +60,12 @@ export class Writer {
   private isCutOff = true
   private upload: Upload | undefined
   private baseFailedAt = -Infinity
+  /** The folder of a base that has failed. */
+  private abandoned: string | undefined
   private pruning: Fiber.Fiber<void> | undefined
+  private audit: { readonly at: number; readonly fiber: Fiber.Fiber<string | void> } | undefined
+  /** Why a restore would fail. A new base ends that. */
+  private damage: Archive.ArchiveError | undefined
 
   /** `id` is random. Uploads and removals run in the scope. */
   constructor(member: Member, term: number, id: string, scope: Scope.Scope) {
@@ -76,7 +81,10 @@ export class Writer {
   }
 
   round(): Effect.Effect<Progress, Failure> {
-    return Effect.onError(Effect.gen(() => this.advance()), () => Effect.sync(() => this.checkedAt = -Infinity))
+    return Effect.gen(() => this.advance()).pipe(
+      Effect.onError(() => Effect.sync(() => this.checkedAt = -Infinity)),
+      Effect.map((progress) => progress === "current" && this.damage !== undefined ? "waiting" : progress)
+    )
   }
 
   private *advance(): Effect.fn.Return<Progress, Failure> {
@@ -87,6 +95,7 @@ export class Writer {
     const at = yield* Clock.currentTimeMillis
     marks.add(at, appliedIndex)
     this.isCutOff ||= this.end!.head.last.index < previousIndex
+    if (!this.isCutOff) yield* this.auditIfDue(this.end!, at)
     const base = yield* Effect.catchIf(Effect.gen(() => this.nextBase(at)), () => !this.isCutOff, (error) => {
       this.baseFailedAt = at
       const text = `a new base for ${archive.bucket.url} has failed, and is tried again in a minute: ${error.message}`
@@ -94,16 +103,21 @@ export class Writer {
     })
     const { end, isCutOff, upload } = this
     const cutOffAt = isCutOff && base !== undefined ? upload!.position : undefined
-    // A writer that falls silent would be replaced. But only its own history needs its heartbeat.
-    if (isCutOff && base === undefined && end?.head.cluster !== cluster) return "waiting"
+    // A writer that falls silent would be replaced. But it must not seem to go on after another cluster, or after damage.
+    const mayFollow = end === undefined || (end.head.cluster === cluster && end.damage === undefined)
+    if (isCutOff && base === undefined && !mayFollow) return "waiting"
     const entries = isCutOff ? [] : yield* this.entriesAfter(end!.head.last.index)
-    const last = cutOffAt ?? (entries.length > 0 ? Records.positionOf(entries.at(-1)!) : end!.head.last)
+    const last = cutOffAt ??
+      (entries.length > 0 ? Records.positionOf(entries.at(-1)!) : end?.head.last ?? { index: 0, term: 0 })
     const progress = isCutOff && base === undefined ? "waiting" : last.index < appliedIndex ? "more" : "current"
     const isDue = end === undefined || end.head.writer !== this.id ||
       Math.abs(at - end.head.at) >= Limits.heartbeatMillis
     if (!isDue && base === undefined && progress !== "more" && entries.every(isTick)) return progress
     const number = (end?.number ?? 0) + 1
-    const bases = base && Bases.kept([...end?.bases ?? [], base], at - archive.windowMillis)
+    // During a long first base, a record without any shows that the bucket is in use.
+    const bases = base === undefined
+      ? end === undefined ? [] : undefined
+      : yield* Bases.kept(archive, [...end?.bases ?? [], base], at)
     const weight = entries.reduce((sum, { bytes }) => sum + bytes, Limits.recordWeight)
     const head: Records.Head = {
       history: end?.head.history ?? cluster,
@@ -126,20 +140,27 @@ export class Writer {
       return "more"
     }
     this.end = { number, head, bases: bases ?? end!.bases, ageMillis: 0 }
-    if (bases !== undefined) yield* this.onNewBase(bases, number)
+    if (base !== undefined) yield* this.onNewBase(bases!, number)
     return progress
   }
 
   private *findEnd(): Effect.fn.Return<void, Failure> {
     const { archive, log, node } = this.member
     const known = this.end
-    const end = yield* Effect.catchTag(Records.end(archive), "ArchiveError", (error) => this.withoutBases(error))
+    const end = yield* Records.end(archive)
     yield* node.readBarrier()
     const { appliedIndex, previousIndex, role, term } = yield* node.status
     if (role !== "Leader" || term !== this.term) return yield* new Archive.ArchiveError({ message: "its term is over" })
     const index = end?.head.last.index ?? 0
     const [own] = index > previousIndex && index <= appliedIndex ? yield* log.read(index, index, Infinity) : []
-    const leader = { ...this.member, writer: this.id, term, appliedIndex, entry: own && Records.positionOf(own) }
+    const leader = {
+      ...this.member,
+      writer: this.id,
+      term,
+      appliedIndex,
+      previousIndex,
+      entry: own && Records.positionOf(own)
+    }
     const verdict = end === undefined ? { _tag: "Anew" } as const : Verdict.ofLeader(archive.bucket.url, end, leader)
     if (verdict._tag === "Replaced") return yield* new MemberStopped({ message: verdict.reason })
     if ("reason" in verdict) return yield* new Archive.ArchiveError({ message: verdict.reason })
@@ -149,21 +170,34 @@ export class Writer {
       yield* Fiber.interrupt(this.upload.fiber)
       this.upload = undefined
     }
+    if (end?.damage !== undefined) yield* this.onDamage(end.damage)
     this.end = end
     this.isCutOff = verdict._tag === "Anew" || end?.bases.length === 0
     this.checkedAt = yield* Clock.currentTimeMillis
   }
 
-  /** The bucket has lost objects. If the newest record is still that of this writer, a new base makes the backup whole again. */
-  private withoutBases(error: Archive.ArchiveError): Effect.Effect<Records.End, Archive.Failure> {
-    const { end } = this
-    return Effect.flatMap(
-      Records.newest(this.member.archive),
-      (newest) =>
-        end?.head.writer !== this.id || newest?.number !== end.number
-          ? Effect.fail(error)
-          : Effect.as(Effect.logError(`${error.message}, so the backup begins again`), { ...end, bases: [] })
+  /** Looks for lost objects in the background. */
+  private *auditIfDue(end: Records.End, at: number): Effect.fn.Return<void> {
+    const { audit, member: { archive } } = this
+    const found = audit?.fiber.pollUnsafe()
+    if (found?._tag === "Success" && typeof found.value === "string") {
+      return yield* this.onDamage(Archive.faulty(archive.bucket, found.value, "is missing"))
+    }
+    if (audit !== undefined && (found === undefined || Math.abs(at - audit.at) < Limits.auditMillis)) return
+    const count = Effect.catch(
+      Bases.missing(archive, end),
+      ({ message }) => Effect.logWarning(`the objects of ${archive.bucket.url} were not counted: ${message}`)
     )
+    this.audit = { at, fiber: yield* Effect.forkIn(count, this.scope) }
+  }
+
+  private *onDamage(damage: Archive.ArchiveError): Effect.fn.Return<void> {
+    if (this.damage !== undefined) return
+    this.damage = damage
+    // The base that is on its way may need that object too.
+    if (this.upload !== undefined) yield* Fiber.interrupt(this.upload.fiber)
+    this.upload = undefined
+    yield* Effect.logError(`${damage.message}, so the backup gets a new base. Find out what changes the bucket`)
   }
 
   private *entriesAfter(index: number): Effect.fn.Return<ReadonlyArray<Entry.Entry>, Failure> {
@@ -172,7 +206,10 @@ export class Writer {
     const last = marks.lastForRecord
     const all: Array<Entry.Entry> = []
     for (let left = Limits.objectBytes; last !== undefined && index + all.length < last && left > 0;) {
-      for (const entry of yield* log.read(index + all.length + 1, last, left)) {
+      const some = yield* log.read(index + all.length + 1, last, left)
+      // The log has just been compacted. The next round begins a base.
+      if (some.length === 0) break
+      for (const entry of some) {
         all.push(entry)
         left -= entry.bytes + entryBytes
       }
@@ -185,16 +222,21 @@ export class Writer {
     const { cluster, version } = this.member
     const isBusy = this.upload !== undefined || (this.pruning !== undefined && this.pruning.pollUnsafe() === undefined)
     const mayRetry = Math.abs(at - this.baseFailedAt) >= Limits.baseRetryMillis
-    if (!isBusy && (this.isCutOff || (mayRetry && Bases.isDue(this.end!, { at, cluster, version })))) {
+    if (
+      !isBusy &&
+      (this.isCutOff || (mayRetry && (this.damage !== undefined || Bases.isDue(this.end!, { at, cluster, version }))))
+    ) {
       yield* this.beginBase()
     }
     const uploaded = this.upload?.fiber.pollUnsafe()
-    if (uploaded?._tag === "Failure") this.upload = undefined
+    if (uploaded?._tag === "Failure") [this.abandoned, this.upload] = [this.upload!.folder, undefined]
     return uploaded && (yield* uploaded)
   }
 
   private *beginBase(): Effect.fn.Return<void, Failure> {
     const { archive, cluster, node, onStateError, reader, version } = this.member
+    if (this.abandoned !== undefined) yield* Bases.discard(archive, this.abandoned)
+    this.abandoned = undefined
     const from = (this.end?.number ?? 0) + 1
     const folder = Bases.folderOf(from, yield* MemberId.make)
     const scope = yield* Scope.fork(this.scope)
@@ -216,8 +258,10 @@ export class Writer {
 
   private *onNewBase(bases: ReadonlyArray<Records.Base>, number: number): Effect.fn.Return<void> {
     const { archive, archive: { bucket: { url } } } = this.member
+    // What an earlier audit finds is no longer needed.
+    if (this.audit !== undefined) yield* Fiber.interrupt(this.audit.fiber)
     this.isCutOff = false
-    this.upload = undefined
+    this.upload = this.damage = this.audit = undefined
     yield* Effect.logInfo(`the backup in ${url} has a new base, at revision ${bases.at(-1)!.revision}`)
     const prune = Effect.catch(
       Bases.prune(archive, bases, number),

@@ -1,6 +1,7 @@
 /** What an operator asks of a continuous backup. It only reads the bucket. */
 import { Effect } from "effect"
-import { type Archive, ArchiveError, type Failure } from "../archive/Archive.ts"
+import { type Archive, ArchiveError, type Failure, faulty } from "../archive/Archive.ts"
+import * as Bases from "../archive/Bases.ts"
 import type * as Records from "../archive/Records.ts"
 import * as Replay from "../archive/Replay.ts"
 import * as BackupSettings from "../config/BackupSettings.ts"
@@ -24,6 +25,12 @@ export const open = Effect.fnUntraced(function*(
 
 /** Fails if the bucket is unused. */
 export const end = (archive: Archive): Effect.Effect<Records.End, Failure> => Replay.endFor(archive, {})
+
+/** What is wrong with the objects that this end needs, as far as a list shows it. */
+export const damageOf = (archive: Archive, end: Records.End): Effect.Effect<string | undefined, Failure> =>
+  end.damage !== undefined
+    ? Effect.succeed(end.damage.message)
+    : Effect.map(Bases.missing(archive, end), (name) => name && faulty(archive.bucket, name, "is missing").message)
 
 /** Restores the history up to this end into a temporary directory, and removes that again. */
 export const tryRestore = (archive: Archive, end: Records.End): Effect.Effect<TrialRestore.Trial, Failure> =>

@@ -103,7 +103,7 @@ export const decode = (bytes: Uint8Array): Result.Result<Record, string> => {
 const missing = "is missing, although the directory has data: restore it from a backup. " +
   `Only ${ifNotNeeded}, you can move the data directory away and start with an empty one: the member then gets its data from them`
 
-const interrupted = "is missing, because a restore into this directory was interrupted: run the same dkv restore again"
+const interrupted = "is missing, because a restore into this directory was interrupted: run dkv restore again"
 
 /**
  * What has happened to a record that should be there. The record is written before log and state are created, and stays while damaged ones

@@ -84,16 +84,23 @@ const into = <A, E, R>(
     const disk = yield* Disk.Disk
     const marker = `${dataDirectory}/${restoringName}`
     const names = yield* disk.list(dataDirectory)
-    if (names.includes(restoringName) && !names.includes(fileName)) {
-      for (const name of ["log", "state"]) yield* disk.remove(`${dataDirectory}/${name}`)
-    }
-    // Fails if there is other data. `Restore` refuses the data of a member, which must not get the mark.
-    if (Option.isSome(yield* (yield* MemberRecord).load)) return yield* restore(parts)
+    const isInterrupted = names.includes(restoringName) && !names.includes(fileName)
+    // Fails if there is other data.
+    const record = isInterrupted ? undefined : Option.getOrUndefined(yield* (yield* MemberRecord).load)
+    // A member that has only waited, or has failed to restore itself, has nothing to lose.
+    const hasData = names.includes("log") || names.includes("state")
+    const isUnused = record !== undefined && Option.isNone(record.clusterId) &&
+      (!hasData || record.isRestoring === true)
+    // `Restore` refuses the data of a member, which must not get the mark.
+    if (record !== undefined && !isUnused) return yield* restore(parts)
     yield* Effect.scoped(Effect.acquireRelease(
       disk.open(marker, { access: "write", create: "missing" }),
       (file) => Effect.orDie(file.close)
     ))
     yield* disk.syncDirectory(dataDirectory)
+    for (const name of ["log", "state", fileName]) {
+      if (names.includes(name)) yield* disk.remove(`${dataDirectory}/${name}`)
+    }
     const restored = yield* restore(parts)
     yield* disk.remove(marker)
     return restored

@@ -83,6 +83,8 @@ test("a log that has lost entries for the bucket gets a new base", function*({ e
   const apart = yield* start("a", { disk: first.disk, logRetainEntries: 1, bucket: MemoryBucket.make() })
   yield* Effect.all([write(apart, "two", "three"), Effect.sleep(60_000), apart.stop])
   yield* write(yield* start("a", { disk: first.disk }), "four")
+  assert.lengthOf((yield* end).bases, 1)
+  yield* Effect.sleep(Limits.silenceMillis)
   assert.lengthOf((yield* end).bases, 2)
   assert.deepStrictEqual(yield* keysAt(), ["four", "one", "three", "two"])
   assert.deepStrictEqual(yield* keysAt({ at: before!.at + 30_000 }), ["one"])

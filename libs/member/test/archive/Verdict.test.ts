@@ -11,6 +11,7 @@ const leader: Verdict.Leader = {
   writer: "me",
   term: 5,
   appliedIndex: 12,
+  previousIndex: 0,
   entry: last
 }
 
@@ -22,12 +23,13 @@ const verdictOf = (head: Partial<Head>, own: Partial<Verdict.Leader> = {}, ageMi
   return Verdict.ofLeader("url", end, { ...leader, ...own })._tag
 }
 
-it("a leader follows itself and earlier leaders, also if its log no longer has their last entry", () => {
-  expect([verdictOf({}), verdictOf({ writer: "me", term: 5 }), verdictOf({}, { entry: undefined })]).toEqual([
-    "Own",
-    "Own",
-    "Own"
-  ])
+it("a leader follows itself and earlier leaders, also if its log begins right after their last entry", () => {
+  expect([verdictOf({}), verdictOf({ writer: "me", term: 5 }), verdictOf({}, { entry: undefined, previousIndex: 10 })])
+    .toEqual([
+      "Own",
+      "Own",
+      "Own"
+    ])
 })
 
 it.each<[string, Partial<Head>]>([
@@ -37,6 +39,12 @@ it.each<[string, Partial<Head>]>([
   ["has an entry of another term", { last: { ...last, term: 4 } }],
   ["has another entry of the same term", { last: { ...last, digest: "other" } }]
 ])("a leader stops for a copy of its data that %s", (_, head) => expect(verdictOf(head)).toBe("Replaced"))
+
+it("a leader that cannot compare its log waits for silence, because it may be a copy that has gone its own way", () => {
+  const compacted = { entry: undefined, previousIndex: 11 }
+  expect([0, Limits.silenceMillis].map((age) => verdictOf({}, compacted, age))).toEqual(["Wait", "Anew"])
+  expect(verdictOf({ writer: "me", term: 5 }, compacted)).toBe("Own")
+})
 
 it("a recovered cluster goes on with a new base, once its former one is silent", () => {
   expect([0, Limits.silenceMillis].map((age) => verdictOf({ cluster: "before" }, {}, age))).toEqual(["Wait", "Anew"])

@@ -133,7 +133,7 @@ describe("the record of a member on disk", () => {
       const disk = yield* Disk.Disk
       for (const name of ["log", MemberRecordFile.restoringName]) yield* disk.makeDirectory(`/data/${name}`)
       const load = withRecord(Effect.flatMap(MemberRecord, (records) => records.load))
-      assert.include((yield* Effect.flip(load)).message, "run the same dkv restore again")
+      assert.include((yield* Effect.flip(load)).message, "run dkv restore again")
       yield* withRecord(Effect.flatMap(MemberRecord, (records) => records.save(fresh)))
       assert.deepStrictEqual(yield* load, Option.some(fresh))
       // Now this would remove the data.

@@ -247,7 +247,7 @@ const ofState = ({ differing = [], fenced, isRemoved = false, name, waiting }: S
     "MemberWaiting",
     [name],
     `${name} is in no cluster yet (${waiting}).`,
-    "Start the members that it waits for, or add it with dkvctl member-join."
+    "If it waits for other members, start them, or add it with dkvctl member-join."
   ),
   ...!isRemoved ? [] : found(
     "MemberRemoved",

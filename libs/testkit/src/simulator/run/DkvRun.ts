@@ -47,8 +47,8 @@ const downMeanMillis = 1000
 /** A backup keeps this much, so its old objects are removed during the run. */
 const windowMillis = 30_000
 
-/** The time that a backup has to catch up. */
-const backupMillis = 30_000
+/** The time that a backup has to catch up. After a gap in the log, a new leader first waits for silence. */
+const backupMillis = 105_000
 
 /** The interval of the checks. */
 const lookMillis = 100
