@@ -23,8 +23,10 @@ export const run = Effect.fnUntraced(
     const plain = yield* site.start(false)
     yield* progress.say(`filling ${keys} keys`)
     yield* Filling.fill(client, { keys, puts: keys, value: randomBytes(Limits.baseValueBytes) })
+    yield* progress.say("saving a file")
     yield* Effect.andThen(site.dkvctl(["backup-save", file]), plain.kill)
 
+    yield* progress.say("uploading a base")
     const writer = yield* site.start(true)
     yield* site.uploaded
     const basePeak = peakOf(writer)
@@ -33,6 +35,7 @@ export const run = Effect.fnUntraced(
     const last = yield* client.put("last", "write")
     yield* Effect.all([site.uploaded, writer.kill, site.loseDisk])
 
+    yield* progress.say("restoring")
     const [fromBucket, restored] = yield* Effect.timed(site.start(true))
     const restorePeak = peakOf(restored)
     if ((yield* client.page({ prefix: "last" })).kvs[0]?.modRevision !== last.revision) {
