@@ -26,6 +26,7 @@ const payload = { id: Schema.String }
 const Receipt = Workflow.make("Receipt", { payload, idempotencyKey: ({ id }) => id })
 const Order = Workflow.make("Order", { payload, success: Schema.String, idempotencyKey: ({ id }) => id })
 const Race = Workflow.make("Race", { payload, success: Schema.String, idempotencyKey: ({ id }) => id })
+const Parent = Workflow.make("Parent", { payload, success: Schema.String, idempotencyKey: ({ id }) => id })
 const Nap = Workflow.make("Nap", { payload, idempotencyKey: ({ id }) => id })
 const Paid = DurableDeferred.make("Paid")
 const Clerk = Actor.make("Clerk", { state: Schema.Null, initial: null, calls: [Rpc.make("Begin")] })
@@ -61,6 +62,9 @@ const open = Effect.fnUntraced(function*(options: Partial<Actors.Options> = {}, 
         Effect.as(Workflows.sleep("limit", "20 seconds"), "cancelled"),
         Effect.as(Workflows.wait(Paid), "paid")
       )
+    ),
+    Parent.toLayer(({ id }) =>
+      Effect.race(Effect.as(Workflows.sleep("limit", "20 seconds"), "cancelled"), Order.execute({ id }))
     ),
     Nap.toLayer(() => Workflows.sleep("nap", "20 seconds")),
     Clerk.toLayer(() => ({ Begin: () => Effect.asVoid(Bill.execute(bill, { discard: true })) }))
@@ -169,9 +173,9 @@ test(
   300_000
 )
 
-for (const workflow of [Order as unknown as typeof Race, Race]) {
+for (const workflow of [Order, Race, Parent] as unknown as ReadonlyArray<typeof Race>) {
   test(
-    `after an automatic restore, only a run that waits for an event is late: ${workflow._tag}`,
+    `after an automatic restore, only the earlier timeouts are late: ${workflow._tag}`,
     Effect.fnUntraced(function*() {
       const { backup, restore, run } = yield* open()
       for (const id of ["a", "b"]) yield* run(workflow.execute({ id }, { discard: true }))
@@ -181,7 +185,7 @@ for (const workflow of [Order as unknown as typeof Race, Race]) {
       const soon = Effect.timeout(40_000)
       yield* soon(run(Nap.execute({ id: "a" })))
       assert.strictEqual(yield* soon(run(workflow.execute({ id: "new" }))), "cancelled")
-      yield* run(Workflows.emit(workflow, "a", Paid, undefined))
+      yield* run(Workflows.emit(workflow._tag === Race._tag ? Race : Order, "a", Paid, undefined))
       assert.strictEqual(yield* soon(run(workflow.execute({ id: "a" }))), "paid")
       assert.strictEqual(yield* run(workflow.execute({ id: "b" })), "cancelled")
     }),

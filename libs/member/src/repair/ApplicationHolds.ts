@@ -6,7 +6,7 @@ import { Command, KvReader } from "@dkv/kv"
 import { SpaceLimit } from "@dkv/protocol/internal"
 import { ClusterLevel, Offline, type StateMachine } from "@dkv/raft"
 import { Clock, Effect, Option } from "effect"
-import * as RunnerLeases from "./RunnerLeases.ts"
+import { isApplication } from "./RunnerLeases.ts"
 
 /** The keys of one read. */
 const pageKeys = 10_000
@@ -26,15 +26,11 @@ export const commands = (prefixes: Array<string>): Commands =>
     return puts(found.map(keyOf), { isHeld: true })
   })
 
-/**
- * For an automatic restore: a hold that has ended already, so retention and the timeouts of events wait for a while. Only an application
- * with a process can have lost writes. The hold of an operator stays.
- */
+/** For an automatic restore: a hold that has ended already, so retention and timeouts wait for a while. The hold of an operator stays. */
 export const graces: Commands = Effect.gen(function*() {
   const { read } = yield* KvReader
   const keys: Array<Buffer> = []
-  for (const prefix of new Set((yield* RunnerLeases.all).map(({ prefix }) => prefix))) {
-    const key = keyOf(Buffer.from(prefix, "latin1"))
+  for (const key of (yield* applications).map(keyOf)) {
     const [found] = yield* read([{ key, end: new Uint8Array(), limit: 1, reverse: false }])
     const isHeld = found?._tag === "Range" &&
       found.kvs.some(({ value }) => Buffer.from(value).includes(`"isHeld":true`))
@@ -77,7 +73,7 @@ const applications = Effect.gen(function*() {
     for (const { key } of page.kvs) {
       if (!settings.equals(key.subarray(-settings.length))) continue
       const prefix = Buffer.from(key.subarray(0, 1 - settings.length))
-      if (yield* RunnerLeases.isApplication(prefix.toString("latin1"))) found.push(prefix)
+      if (yield* isApplication(prefix.toString("latin1"))) found.push(prefix)
     }
     if (!page.more) return found
     key = Buffer.concat([page.kvs.at(-1)!.key, Uint8Array.of(0)])

@@ -12,38 +12,19 @@ import { Command, KvReader } from "@dkv/kv"
 import type { StateMachine } from "@dkv/raft"
 import { Effect } from "effect"
 
-interface Lease {
-  readonly id: number | bigint
-  readonly prefix: string
-}
-
-/** The leases of the processes, and the prefixes of their applications. */
-export const all: Effect.Effect<ReadonlyArray<Lease>, StateMachine.StateMachineError, KvReader> = Effect.gen(
-  function*() {
-    const leases = (yield* KvReader).leases?.()
-    const found: Array<Lease> = []
-    for (const id of Array.from(leases?.openAbove(undefined) ?? [])) {
-      const prefix = prefixOfProcess([...leases!.get(id)!.keys])
-      if (prefix !== undefined && (yield* isApplication(prefix))) found.push({ id, prefix })
-    }
-    return found
-  }
-)
-
 /** The commands that revoke them. */
 export const revocations: Effect.Effect<ReadonlyArray<Uint8Array>, StateMachine.StateMachineError, KvReader> = Effect
-  .map(
-    all,
-    (leases) =>
-      leases.map(({ id }) =>
-        Command.encodeTransaction({
-          _tag: "Transaction",
-          conditions: [],
-          success: [{ _tag: "Revoke", id }],
-          failure: []
-        })
-      )
-  )
+  .gen(function*() {
+    const leases = (yield* KvReader).leases?.()
+    const commands: Array<Uint8Array> = []
+    for (const id of Array.from(leases?.openAbove(undefined) ?? [])) {
+      const prefix = prefixOfProcess([...leases!.get(id)!.keys])
+      if (prefix === undefined || !(yield* isApplication(prefix))) continue
+      const success = [{ _tag: "Revoke", id } as const]
+      commands.push(Command.encodeTransaction({ _tag: "Transaction", conditions: [], success, failure: [] }))
+    }
+    return commands
+  })
 
 /** Each process takes a number before it does anything else. A key has one character per byte. */
 const prefixOfProcess = (keys: ReadonlyArray<string>): string | undefined =>

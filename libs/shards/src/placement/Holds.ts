@@ -24,7 +24,7 @@ export interface Hold {
   readonly isAutomatic?: true | undefined
 }
 
-/** After an automatic restore at `since`, the timeouts of earlier waits for events fire at `until` or later. */
+/** After an automatic restore at `since`, earlier timeouts fire at `until` or later. */
 export interface Grace {
   readonly since: number
   readonly until: number

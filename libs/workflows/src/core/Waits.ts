@@ -108,12 +108,12 @@ const endOf = (state: State, step: Step): number | undefined => {
 const deadlineOf = (state: State, step: Step): number => Math.max(dueOf(state, step) ?? Infinity, state.releasedAt)
 
 /**
- * An automatic restore begins no hold. So a run that waits for an event gets some time for one that is sent again. Its sleeps wait
- * too, because one may be the timeout in a race.
+ * An automatic restore begins no hold. So the earlier timeouts wait for a while for events that are sent again. A sleep may be the timeout
+ * in a race, unless the run has nothing else open.
  */
-const dueOf = ({ grace, steps }: State, { entry: { dueAt, startedAt } }: Step): number | undefined => {
-  if (grace === undefined || dueAt === undefined || dueAt >= grace.until || startedAt > grace.since) return dueAt
-  return steps.open.values().some(({ request }) => request.kind === "event") ? grace.until : dueAt
+const dueOf = ({ grace, steps }: State, { entry: { dueAt, startedAt }, request }: Step): number | undefined => {
+  if (grace === undefined || dueAt === undefined || startedAt > grace.since) return dueAt
+  return request.kind === "sleep" && steps.open.size === 1 ? dueAt : Math.max(dueAt, grace.until)
 }
 
 /** How far a hold or a restore has moved the deadline that ends this wait. */
