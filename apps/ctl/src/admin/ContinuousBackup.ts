@@ -37,7 +37,10 @@ const verifyWith = Effect.fnUntraced(function*(
 ) {
   const { url } = archive.bucket
   const end = yield* orFailed(ArchiveReader.end(archive))
-  const { at, hash, revision } = yield* orFailed(ArchiveReader.tryRestore(archive, end))
+  const { at, hash, revision } = yield* Effect.mapError(
+    ArchiveReader.tryRestore(archive, end),
+    ({ message }) => failed(message.startsWith("the object ") ? `${message}\n${whileRunning}` : message)
+  )
   const theirs = ask && (yield* Effect.result(ask(end, revision)))
   const comparison = theirs?._tag !== "Success" ? "none" : theirs.success === hash ? "same" : "different"
   const row = { url, revision, lastWriteAt: isoOf(at), hash, comparison }
@@ -57,6 +60,9 @@ const verifyWith = Effect.fnUntraced(function*(
     )
   }
 })
+
+const whileRunning =
+  "If the cluster still has its data, restore nothing. Delete that object: the cluster then takes a new base within ten minutes"
 
 const verdicts = {
   same: "its keys are those of the cluster at that revision",

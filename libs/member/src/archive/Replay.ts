@@ -41,7 +41,9 @@ export const run = Effect.fnUntraced(function*(
   const { base, damage } = yield* install(archive, newest!, older)
   const replay = new Replay(archive, end, member, yield* KvReader, yield* Offline.replayer, base.at)
   for (const span of base.earlier) yield* replay.follow(span, {})
-  const to = yield* Effect.catchTag(
+  // The record after a base may be the damaged one.
+  const isThere = (yield* replay.reader.revision) === target.revision
+  const to = isThere ? undefined : yield* Effect.catchTag(
     replay.follow({ from: base.from, to: end.number, index: Infinity }, target),
     "ArchiveError",
     (error) =>
@@ -60,7 +62,7 @@ export const run = Effect.fnUntraced(function*(
       message: `${archive.bucket.url} does not have revision ${target.revision}. The nearest one is ${revision}`
     })
   }
-  const spans = [...base.earlier, { from: base.from, to, index }]
+  const spans = to === undefined ? base.earlier : [...base.earlier, { from: base.from, to, index }]
   return { history: end.head.history, folder: base.folder, spans, index, term, revision, at: replay.writtenAt }
 })
 

@@ -69,7 +69,14 @@ export const ofLeader = (url: string, end: End, leader: Leader): Verdict => {
 
 const afterSilence = (url: string, end: End): Verdict => {
   const reason = whyNotSilent(url, end)
-  return reason === undefined ? { _tag: "Anew" } : { _tag: "Wait", reason }
+  if (reason === undefined) return { _tag: "Anew" }
+  const seconds = Limits.silenceMillis / 1000
+  return {
+    _tag: "Wait",
+    reason: end.damage === undefined
+      ? reason
+      : `${end.damage.message}. A new base follows after ${seconds} s without a write`
+  }
 }
 
 /** Undefined once the last writer counts as gone. */

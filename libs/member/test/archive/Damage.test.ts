@@ -74,6 +74,15 @@ test("a failed restore names the revision that it can reach, and that one takes 
   assert.deepStrictEqual(yield* site.keysAt(), ["four", "one", "two"])
 })
 
+test("a base can be restored without the record after it", function*(site) {
+  const { end, member } = yield* twoBases(site)
+  yield* member.crash
+  cut(site, Records.nameOf(end.bases[0]!.from))
+  const next = yield* site.start("a", { disk: (yield* site.restore({ revision: end.bases[0]!.revision })).disk })
+  yield* Effect.all([next.ready, next.put("four"), uploaded])
+  assert.deepStrictEqual(yield* site.keysAt(), ["four", "one"])
+})
+
 test("an older base stands in for a damaged one", function*(site) {
   const { end, member } = yield* twoBases(site)
   yield* member.crash
