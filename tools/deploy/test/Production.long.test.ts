@@ -76,9 +76,9 @@ describe.skipIf(process.platform !== "linux")("the commands of docs/guides/opera
     await expect(machines.run(Machines.own, "dkvctl --certs-dir certs/shop set other 1")).rejects.toThrow()
     await eventually(async () => {
       const exported = (await query(`count by (__name__) ({job="dkv"})`)).map(({ __name__ }) => __name__)
-      // The tests of the runtime check the series of runners.
+      // The tests of the runtime check the series of runners, and those of dkvctl that of a continuous backup.
       const ofMembers = Monitoring.seriesOf(Monitoring.expressions).filter((name) =>
-        !/^dkv_(actors|workflows)_/.test(name)
+        !/^dkv_(actors|workflows|backup_lag)_/.test(name)
       )
       const missing = ofMembers.filter((name) => !exported.includes(name))
       assert.strictEqual(missing.join(" "), "")

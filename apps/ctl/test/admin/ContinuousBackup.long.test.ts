@@ -45,7 +45,8 @@ const setUp = Effect.gen(function*() {
     return revision
   })
   const start = Effect.tap(dkv([], { DKV_BACKUP_URL: url }), ({ logs }) => logs("leads in term"))
-  return { ctl, cwd, dkv, start, url, write }
+  const metrics = Effect.promise(async () => (await fetch(`http://localhost:${client}/metrics`)).text())
+  return { ctl, cwd, dkv, metrics, start, url, write }
 })
 
 const filesOf = (path: string): ReadonlyArray<string> =>
@@ -54,7 +55,7 @@ const filesOf = (path: string): ReadonlyArray<string> =>
 
 it.live("a backup is listed and verified, and its lag fails the check", () =>
   Effect.gen(function*() {
-    const { ctl, cwd, start, url, write } = yield* setUp
+    const { ctl, cwd, metrics, start, url, write } = yield* setUp
     const member = yield* start
     yield* write("1")
     const revision = yield* write("2")
@@ -71,6 +72,7 @@ it.live("a backup is listed and verified, and its lag fails the check", () =>
     yield* until(
       Effect.map(ctl("status --check"), ({ error, exitCode }) => exitCode === 1 && error.includes("mount its disk"))
     )
+    assert.isAbove(Number(/^dkv_backup_lag_seconds (.+)$/m.exec(yield* metrics)?.[1]), 10)
     yield* ctl("compact")
     const compacted = yield* ctl(`backup verify file://${cwd}/away`)
     assert.deepStrictEqual([compacted.exitCode, /no comparison was possible/.test(compacted.error)], [1, true])
