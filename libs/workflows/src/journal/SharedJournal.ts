@@ -74,16 +74,18 @@ export const directRuns = Effect.fnUntraced(
 /**
  * Deletes the slots that have lines of a finished run, and no line that counts. Returns false if others are left. The runner notices
  * such a delete as a conflict, and takes another slot.
+ *
+ * A line may be older than its run: a direct start that is refused leaves one, and is then stored in another way.
  */
 export const erase = Effect.fnUntraced(function*(
   store: Store,
   run: Entity,
-  { created, written }: Readonly<Record<"created" | "written", number>>
+  { written }: { readonly written: number }
 ): Effect.fn.Return<boolean, ClientError> {
   const { client, layout } = store
   const key = layout.keyed(run, "run", "")
   const all = yield* Stream.runCollect(
-    client.stream({ prefix: layout.sharedJournal, minModRevision: created, maxModRevision: written })
+    client.stream({ prefix: layout.sharedJournal, maxModRevision: written })
   )
   let isErased = true
   for (const { lines, stored } of all.flatMap((stored) => slotOf(stored) ?? [])) {
