@@ -248,6 +248,20 @@ export const planted: ReadonlyArray<Planted> = [
     replace: "{ json, revision, slot: { ...slot, users: Infinity } })"
   },
   {
+    name: "write a slot without its revision",
+    breaks: [rules.kept, rules.shown, rules.listed, rules.slots, rules.handover, hangs],
+    file: "libs/shards/src/storage/JournalSlots.ts",
+    find: "changes.expected.set(slot.key, slot.revision)",
+    replace: ""
+  },
+  {
+    name: "load a run that is still in memory",
+    breaks: [rules.kept],
+    file: "libs/workflows/src/owner/ResidentRuns.ts",
+    find: "!shard.isRecovered || this.busy.has(mailbox.prefix)) return true",
+    replace: "!shard.isRecovered) return true"
+  },
+  {
     name: "recover a direct start without its message",
     breaks: [hangs, rules.workflow, rules.listed],
     file: sharedJournal,

@@ -3,7 +3,7 @@ import { Client } from "@dkv/client"
 import { Loopback } from "@dkv/protocol"
 import { Actors, type Checked, Runtime, Transport } from "@dkv/runtime/internal"
 import type { Machine } from "@dkv/world/World"
-import { Cause, Clock, Context, Effect, Exit, type Fiber, Layer, Logger, Scheduler, type Scope } from "effect"
+import { Cause, Clock, Context, Effect, Exit, type Fiber, identity, Layer, Logger, Scheduler, type Scope } from "effect"
 import { WebCrypto } from "effect/crypto"
 import { Clocks } from "../testing/Clocks.ts"
 import type { Scenario, Services } from "./Scenario.ts"
@@ -25,6 +25,13 @@ export const Ending: Context.Reference<(() => void) | undefined> = Context.Refer
   "@dkv/actors/Ending",
   { defaultValue: () => undefined }
 )
+
+type Wrap = (client: Client.Client["Service"]) => Client.Client["Service"]
+
+/** Adds faults to the client of each runner. */
+export const RunnerClient: Context.Reference<Wrap> = Context.Reference<Wrap>("@dkv/actors/RunnerClient", {
+  defaultValue: () => identity
+})
 
 /** Makes the client and the runtime of a process. */
 export type MakeRuntime = (
@@ -164,7 +171,11 @@ export class Process {
 
 const ownRuntime = (options: Checked): MakeRuntime => (_, endpoints) =>
   Layer.provideMerge(
-    Layer.effectContext(Effect.flatMap(Loopback.Loopback, (net) => Runtime.make(options, Transport.ofLoopback(net)))),
+    Layer.effectContext(Effect.gen(function*() {
+      const wrap = options.runner === undefined ? identity : yield* RunnerClient
+      const make = Runtime.make(options, Transport.ofLoopback(yield* Loopback.Loopback))
+      return yield* Effect.provideService(make, Client.Client, wrap(yield* Client.Client))
+    })),
     Client.layerLoopback({ endpoints })
   )
 

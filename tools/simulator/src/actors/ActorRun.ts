@@ -2,6 +2,7 @@
 import { MemoryBudget } from "@dkv/runtime/internal"
 import type { ActorsError } from "@dkv/hosting"
 import { type AsyncScenario, simulate, Simulation, type SimulationError, type World } from "@dkv/hosting/simulation"
+import { RunnerClient } from "@dkv/hosting/internal/stage"
 import { Prng } from "@dkv/world/Prng"
 import { Duration, Effect, Layer, Random } from "effect"
 import * as OlderRelease from "../older/OlderRelease.ts"
@@ -11,6 +12,7 @@ import { Bank } from "./Bank.ts"
 import { Bookings } from "./Bookings.ts"
 import { Errands } from "./Errands.ts"
 import { type Faults, Handovers } from "./Handovers.ts"
+import * as LateCommits from "./LateCommits.ts"
 import { Ledger, rules } from "./Ledger.ts"
 import * as Load from "./Load.ts"
 import * as Operator from "./Operator.ts"
@@ -30,6 +32,7 @@ export const events = [
   "runs of the async shop",
   "runs with a careless deploy",
   "runs of errands",
+  "runs with late commits",
   "runs beside an older runner",
   "takeovers from the older release"
 ] as const
@@ -163,6 +166,7 @@ const withErrands: typeof run = Effect.fnUntraced(function*(seed, trace) {
   const isDeployed = prng.chance(0.3)
   // A runner then keeps its shards while a commit times out, and has to find out what has become of it.
   const hasLongLease = worst === "all" && seed % 15 === 4
+  const hasLateCommits = seed % 20 === 14
   const runner = { sharding: { shardsPerGroup }, ...hasLongLease && { leaseTtl: 20_000 } }
   const older = hasOlderRunner
     ? yield* Effect.promise(() => OlderRelease.load<typeof ShortRuns>(import.meta.resolve("./ShortRuns.ts")))
@@ -182,7 +186,12 @@ const withErrands: typeof run = Effect.fnUntraced(function*(seed, trace) {
         ? { actors: olderActors, next: actors }
         : { actors, next: isDeployed ? actors : undefined },
       setup: owners.start,
-      load: () => ++count % 5 === 0 ? bookings.step(`booking${count}`) : errands.step(`errand${count}`),
+      load: () =>
+        ++count % 5 === 0
+          ? bookings.step(`booking${count}`)
+          : hasLateCommits && count % 3 === 0
+          ? errands.stroll(`stroll${count}`)
+          : errands.step(`errand${count}`),
       always: Effect.sync(() => own.checkNotes()),
       eventually: Effect.gen(function*() {
         own.checkNotes()
@@ -204,12 +213,18 @@ const withErrands: typeof run = Effect.fnUntraced(function*(seed, trace) {
     runner,
     trace
   })
-  const outcome = yield* outcomeOf(simulation, {
+  const withLateCommits = simulation.pipe(
+    Effect.provideService(RunnerClient, LateCommits.around),
+    // A late answer must not hold up all other commits.
+    Effect.provideService(MemoryBudget, { ...MemoryBudget.defaultValue(), overlapUnitsMin: 1 })
+  )
+  const outcome = yield* outcomeOf(hasLateCommits ? withLateCommits : simulation, {
     seed,
     trace,
     ledger: () => ledger,
     happened: {
       "runs of errands": true,
+      "runs with late commits": hasLateCommits,
       "runs with a deploy": isDeployed || hasOlderRunner,
       "runs beside an older runner": hasOlderRunner
     }

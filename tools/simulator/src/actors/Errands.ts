@@ -5,7 +5,7 @@
 import { Actors, Workflows } from "@dkv/hosting"
 import { Client } from "@dkv/client"
 import { patiently } from "@dkv/runtime/internal"
-import { Effect, Exit, Layer, Option, Random, Schema, Stream } from "effect"
+import { Array as Arr, Effect, Exit, Layer, Option, Random, Schema, Stream } from "effect"
 import { Entity } from "effect/cluster"
 import { Activity, Workflow } from "effect/workflow"
 import type { Ledger } from "./Ledger.ts"
@@ -18,7 +18,7 @@ const kinds = ["step", "step", "step", "step", "activity", "activity", "activity
 const crowdSize = 6
 
 const definition = {
-  payload: { id: Schema.String, steps: Schema.Array(Schema.Literals([...kinds, "instant"])) },
+  payload: { id: Schema.String, steps: Schema.Array(Schema.Literals([...kinds, "instant", "nap"])) },
   success: Schema.Array(Schema.Int),
   idempotencyKey: ({ id }: { readonly id: string }) => id
 }
@@ -59,6 +59,13 @@ export class Errands {
 
       if ((yield* below(6)) === 0) yield* execute
     })
+  }
+
+  /** A run that is long enough for the cache, and leaves the memory at each nap. */
+  stroll(id: string): Effect.Effect<void, unknown, Actors.Services> {
+    const payload: Payload = { id, steps: Arr.makeBy(37, (at) => at < 32 ? "instant" : "nap") }
+    this.results.set(id, [])
+    return Effect.map(insist(Errand.execute(payload)), (answer) => this.checkAnswer(payload, answer))
   }
 
   private crowd(name: string): Effect.Effect<void, unknown, Actors.Services> {
@@ -149,14 +156,17 @@ const body = (errands: Errands, { id, steps }: Payload) => {
   const got: Array<number> = []
   return Effect.forEach(steps, (kind, at) => {
     const name = `step${at}`
-    const execute = work(errands, id, [...got], kind === "slow" ? 1500 : kind === "instant" ? 0 : 200)
+    const execute = work(errands, id, [...got], kind === "slow" ? 1500 : kind === "instant" || kind === "nap" ? 0 : 200)
     const step = kind === "activity"
       ? Activity.make({ name, success: Schema.Int, execute })
       : Workflows.step(name, ({ attempt }) => kind === "flaky" && attempt === 1 ? Effect.die("it is flaky") : execute, {
         success: Schema.Int,
         retry: { delay: 20 }
       })
-    return Effect.map(step, (result) => got[at] = result)
+    return Effect.map(
+      kind === "nap" ? Effect.andThen(Workflows.sleep(`nap${at}`, 600), step) : step,
+      (result) => got[at] = result
+    )
   })
 }
 

@@ -1,0 +1,33 @@
+/**
+ * Faults of single transactions, which a cut of the network hits too seldom: the answer is late or lost, or the request arrives after its
+ * sender has given up. Watches and other calls go on meanwhile, as they do after the client has changed its member.
+ */
+import { type Client, ClientError } from "@dkv/client"
+import { Effect } from "effect"
+import { below } from "./Load.ts"
+
+type Service = Client.Client["Service"]
+
+/** One in so many transactions has each fault. */
+const oneIn = 60
+const delayMillisMax = 3000
+
+export const around = (client: Service): Service => ({
+  ...client,
+  transact: (transaction, options) =>
+    Effect.flatMap(Effect.all([below(oneIn), below(delayMillisMax)]), ([fault, millis]) => {
+      const commit = client.transact(transaction, options)
+      switch (fault) {
+        case 0:
+          return Effect.tap(commit, () => Effect.sleep(millis))
+        case 1:
+          return Effect.andThen(commit, unknown)
+        case 2:
+          return Effect.andThen(Effect.forkDetach(Effect.ignore(Effect.delay(commit, millis))), unknown)
+        default:
+          return commit
+      }
+    })
+})
+
+const unknown = Effect.suspend(() => new ClientError({ reason: "Unknown", message: "the answer is lost" }))
