@@ -255,11 +255,17 @@ export const planted: ReadonlyArray<Planted> = [
     replace: ""
   },
   {
-    name: "load a run that is still in memory",
+    name: "let a timer load a run that is still in memory",
     breaks: [rules.kept],
     file: "libs/workflows/src/owner/ResidentRuns.ts",
     find: "!shard.isRecovered || this.busy.has(mailbox.prefix)) return true",
-    replace: "!shard.isRecovered) return true"
+    replace: "!shard.isRecovered) return true",
+    and: [{
+      file: "libs/shards/src/delivery/inbox/Mailboxes.ts",
+      find: `entry.mailbox.reader === undefined ? "waiting"`,
+      replace:
+        `entry.mailbox.reader === undefined || (entry.state === "held" && entry.record.deliverAt && entry.key.includes("Workflow")) ? "waiting"`
+    }]
   },
   {
     name: "recover a direct start without its message",

@@ -1,6 +1,7 @@
 /** Checks the options of a simulation, and runs one seed after the other. */
 import { ActorsError } from "@dkv/runtime"
 import { MemoryBudget, check, millisOf, AsyncContexts } from "@dkv/runtime/internal"
+import { RunnerClient } from "./Process.ts"
 import { Context, type Duration, Effect } from "effect"
 import { type Outcome, type Plan, SeedRun } from "./SeedRun.ts"
 import { faults, type Options, type Report, type Scenario } from "./Scenario.ts"
@@ -48,7 +49,10 @@ const planOf = Effect.fnUntraced(function*(options: Options): Effect.fn.Return<O
     durationMillis,
     skipMillis: yield* finite("skip", options.skip ?? 0),
     faults: options.faults ?? faults,
-    context: Context.add(Context.make(MemoryBudget, yield* MemoryBudget), AsyncContexts.Root, yield* AsyncContexts.Root)
+    context: Context.make(MemoryBudget, yield* MemoryBudget).pipe(
+      Context.add(AsyncContexts.Root, yield* AsyncContexts.Root),
+      Context.add(RunnerClient, yield* RunnerClient)
+    )
   }
 })
 

@@ -5,7 +5,7 @@
 import { Actors, Workflows } from "@dkv/hosting"
 import { Client } from "@dkv/client"
 import { patiently } from "@dkv/runtime/internal"
-import { Array as Arr, Effect, Exit, Layer, Option, Random, Schema, Stream } from "effect"
+import { Effect, Exit, Layer, Option, Random, Schema, Stream } from "effect"
 import { Entity } from "effect/cluster"
 import { Activity, Workflow } from "effect/workflow"
 import type { Ledger } from "./Ledger.ts"
@@ -61,11 +61,15 @@ export class Errands {
     })
   }
 
-  /** A run that is long enough for the cache, and leaves the memory at each nap. */
+  /** A run that is woken again and again, so that it is often in memory when its timer fires. */
   stroll(id: string): Effect.Effect<void, unknown, Actors.Services> {
-    const payload: Payload = { id, steps: Arr.makeBy(37, (at) => at < 32 ? "instant" : "nap") }
-    this.results.set(id, [])
-    return Effect.map(insist(Errand.execute(payload)), (answer) => this.checkAnswer(payload, answer))
+    return Effect.gen({ self: this }, function*() {
+      const payload: Payload = { id, steps: ["nap", "instant", "instant", "nap", "instant", "instant"] }
+      this.results.set(id, [])
+      const resume = Errand.resume(yield* Errand.executionId(payload))
+      const waking = Effect.forever(Effect.flatMap(below(400), (millis) => Effect.delay(resume, millis)))
+      this.checkAnswer(payload, yield* Effect.raceFirst(insist(Errand.execute(payload)), waking))
+    })
   }
 
   private crowd(name: string): Effect.Effect<void, unknown, Actors.Services> {

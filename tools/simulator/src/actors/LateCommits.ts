@@ -9,8 +9,8 @@ import { below } from "./Load.ts"
 type Service = Client.Client["Service"]
 
 /** One in so many transactions has each fault. */
-const oneIn = 60
-const delayMillisMax = 3000
+const oneIn = 40
+const delayMillisMax = 1000
 
 export const around = (client: Service): Service => ({
   ...client,
