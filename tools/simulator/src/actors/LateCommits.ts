@@ -1,6 +1,6 @@
 /**
- * Faults of single transactions, which a cut of the network hits too seldom: the answer is late or lost, or the request arrives after its
- * sender has given up. Watches and other calls go on meanwhile, as they do after the client has changed its member.
+ * Faults of single transactions, which a cut of the network hits too seldom: the request is lost, or its answer is late or lost. Watches
+ * and other calls go on meanwhile. No request arrives after later ones, because the session of the client would refuse it.
  */
 import { type Client, ClientError } from "@dkv/client"
 import { Effect } from "effect"
@@ -23,7 +23,7 @@ export const around = (client: Service): Service => ({
         case 1:
           return Effect.andThen(commit, unknown)
         case 2:
-          return Effect.andThen(Effect.forkDetach(Effect.ignore(Effect.delay(commit, millis))), unknown)
+          return unknown
         default:
           return commit
       }
