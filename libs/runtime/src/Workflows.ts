@@ -16,6 +16,7 @@
  * const body = Effect.forEach(["tea", "cup"], charge)
  * ```
  */
+import * as Values from "@dkv/workflows/journal/large/Values"
 import {
   Clock,
   Context,
@@ -193,16 +194,9 @@ export const continueWith = <Payload extends Workflow.AnyStructSchema>(
         return yield* mistake(`only the body of ${workflow._tag} can continue it`)
       }
       const encoded = yield* Exits.codecOf(payloadSchema).encode(payloadSchema.make(payload))
-      const [bytes, bytesMax] = [
-        Buffer.byteLength(JSON.stringify(encoded)),
-        Limits.recordBytesMax - 2 * Limits.messageOverheadBytes
-      ]
-      if (bytes > bytesMax) {
-        const error = new Error(
-          `the payload has ${bytes} bytes, and the limit is ${bytesMax}: store the data elsewhere`
-        )
-        return yield* Effect.die(Task.unstorable(error))
-      }
+      const bytes = Buffer.byteLength(JSON.stringify(encoded))
+      const excess = Values.excessOf(bytes, "the payload", "send", Limits.messageOverheadBytes / 2)
+      if (excess !== undefined) return yield* Effect.die(Task.unstorable(new Error(excess)))
       return yield* body.continueWith(encoded as object)
     })
   )

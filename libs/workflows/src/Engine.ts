@@ -1,4 +1,5 @@
 /** Effect's `WorkflowEngine`. Within a run, its calls become steps of the journal. Elsewhere they are requests to the store. */
+import * as Values from "./journal/large/Values.ts"
 import type { Start } from "./journal/StartBatches.ts"
 import { type Cause, Context, Duration, Effect, Exit, Option, Result, Schedule, type Scope } from "effect"
 import { ClusterSchema, type EntityId } from "effect/cluster"
@@ -7,7 +8,7 @@ import * as Spans from "@dkv/shards/base/Spans"
 import * as Limits from "@dkv/shards/base/Limits"
 import * as Names from "@dkv/shards/base/Names"
 import type { Subscribe } from "@dkv/shards/delivery/ReplyWatch"
-import { persistently } from "@dkv/shards/base/Retries"
+import { patiently, persistently } from "@dkv/shards/base/Retries"
 import * as Changes from "@dkv/shards/storage/Changes"
 import { orPersistenceError } from "@dkv/shards/storage/Commits"
 import type { Address } from "@dkv/shards/storage/Layout"
@@ -99,10 +100,7 @@ export const make = (given: Parts): Engine => {
     const encoded = yield* Exits.codecOf(workflow.payloadSchema).encode(payload)
     // A payload without a schema may come from a visitor, who must not make another run its parent.
     const { [Format.parentField]: _, ...own } = { ...encoded as Record<string, unknown> }
-    const fields = {
-      ...own,
-      ...parent && { [Format.parentField]: discard ? { ...parent, detached: true } : parent }
-    }
+    const fields = { ...parent && { [Format.parentField]: discard ? { ...parent, detached: true } : parent } }
     // A child gets its id when it starts, because the clock of a turn stands still.
     const { envelope } = Format.row(
       body === undefined || transaction ? parts.nextId() : "0",
@@ -119,14 +117,14 @@ export const make = (given: Parts): Engine => {
       return yield* Effect.die(Names.illFormedKey(workflow._tag, wholeKey))
     }
     const ownKey = wholeKey.slice(0, Limits.namePartLengthMax)
-    const start: Format.Row = {
+    const start = Format.withPayload({
       envelope: { ...envelope, ...span && AsyncContexts.as(AsyncContexts.other, () => Spans.traceOf(span)) },
       key: "",
       ownKey,
       digest: FirstPayload.digestOf(own, written),
       isUndo: body?.state.isUndoing || body?.state.journal.start!.isUndo,
       caller: fiber.getRef(CallingUser)
-    }
+    }, own)
     const differs: Differs = (found) => given?.mayDiffer !== true && FirstPayload.differs(found, start, written)
     if (isRequest) return yield* Effect.as(StartWithOptions.request(parts, parts.stamp(start), given), executionId)
     if (body !== undefined && transaction === undefined) {
@@ -162,18 +160,19 @@ export const make = (given: Parts): Engine => {
     if (transaction !== undefined) return yield* Effect.die(waitsInTransaction(workflow))
     const { suspendedRetrySchedule: schedule } = options
     const wait = call(parts, stamped, differs, schedule)
-    const { exit } = yield* schedule === undefined
+    const { exit, run } = yield* schedule === undefined
       ? duplicates.share(`${workflow._tag}/${executionId}/${given?.mayDiffer ?? start.digest}`, wait)
       : wait
+    if (exit.large !== undefined) yield* patiently(Values.load(store, run.address, [exit.large]))
     return yield* Effect.flatten(Effect.orDie(Exits.decode(workflow, exit)))
   })
 
   const poll = Effect.fnUntraced(function*(workflow: Workflow.Any, executionId: string) {
     known.set(workflow._tag, workflow)
-    const stored = orPersistenceError(commits.whileOwner(RunRequests.find(store, entityOf(workflow, executionId))))
+    const stored = orPersistenceError(commits.whileOwner(RunRequests.resultOf(store, entityOf(workflow, executionId))))
     const result = yield* read(
       `the result of ${workflow._tag} ${executionId}`,
-      Effect.map(stored, (found) => found?.result === undefined ? null : JSON.stringify(found.result)),
+      Effect.map(stored, (result) => result === undefined ? null : JSON.stringify(result)),
       (text) => Effect.succeed(text === null ? undefined : JSON.parse(text) as Format.Result)
     )
     if (result === undefined) return Option.none()

@@ -74,12 +74,14 @@ const count = Command.make("count", filter, (given) =>
 
 const show = Command.make(
   "show",
-  { name, id },
-  (names) =>
-    Effect.flatMap(
-      read(names, RunQueries.show, Answers.workflow),
-      ({ hasMoreSteps }) => hasMoreSteps ? warn(`these are only ${listMax} of its steps`) : Effect.void
-    )
+  { name, id, large: toggle("large", "Load the values above 1 MiB too. Only -w json prints them whole") },
+  Effect.fnUntraced(function*({ large, ...names }) {
+    const show = (store: Parameters<typeof RunQueries.show>[0], plain: typeof names) =>
+      RunQueries.show(store, { ...plain, large })
+    const { hasMoreSteps, largeBytes } = yield* read(names, show, Answers.workflow)
+    if (hasMoreSteps) yield* warn(`these are only ${listMax} of its steps`)
+    if (largeBytes !== undefined) yield* warn(`large values of ${largeBytes} bytes are left out: add --large -w json`)
+  })
 ).pipe(
   help(
     "Show a run, its steps, and what it waits for",

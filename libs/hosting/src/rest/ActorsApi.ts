@@ -333,11 +333,12 @@ export const group = HttpApiGroup.make("actors").add(
     error
   }).annotateMerge(about("Count the runs by name and status")),
   HttpApiEndpoint.get("workflow", "/actors/workflow", {
-    query: execution,
+    query: { ...execution, large: optional(Boolean, "Load the values above 1 MiB too") },
     success: Struct({
       ...Workflow.fields,
       steps: List(Step),
       hasMoreSteps: Boolean,
+      largeBytes: optional(Int, "The size of the large values that are left out. Each shows as { $large: { bytes } }"),
       hasUndone: Boolean,
       isResumable: Boolean,
       isStopping: Boolean.annotate({ description: "It has an interrupt, and has not ended yet" }),

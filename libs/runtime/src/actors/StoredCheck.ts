@@ -1,4 +1,5 @@
 /** Checks the stored states, messages and runs for values that a program could not read. */
+import * as Values from "@dkv/workflows/journal/large/Values"
 import { isTemporary } from "@dkv/shards/base/Retries"
 import { Client, ClientError } from "@dkv/client"
 import { Context, Effect, Layer, Option, Stream, Logger } from "effect"
@@ -148,6 +149,7 @@ const checkRun = Effect.fnUntraced(
     ]
     if (journal.start === undefined || journal.result?._tag === "Complete") return []
     if (SharedJournal.mayHaveLines(journal)) SharedJournal.addTo(store, journal, lines)
+    yield* Values.load(store, run, journal.large, journal.revision)
     const reason = definition === undefined
       ? `the program has no actor, entity or workflow ${run.entityType}`
       : yield* whyStopped(definition, journal)

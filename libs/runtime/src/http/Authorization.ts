@@ -1,4 +1,5 @@
 /** Lets a program decide on each request by what it asks for, and not by its URL. */
+import * as Values from "@dkv/workflows/journal/large/Values"
 import { Effect, Option } from "effect"
 import { isDeepStrictEqual } from "node:util"
 import * as RunQueries from "../admin/runs/RunQueries.ts"
@@ -111,8 +112,12 @@ const withAdmit = (
   prepared,
   revoked: revoked(decide, accessOf(allowed, prepared)),
   admit: Effect.fnUntraced(function*(start) {
-    const payload = Format.payloadOf(start)
     if (allowed.caller !== undefined && start.caller === allowed.caller) return
+    yield* Effect.mapError(
+      Values.load(target.store, start.envelope.address, start.large ? [start.large] : []),
+      Problem.ofClient
+    )
+    const payload = Format.payloadOf(start)
     if (isDeepStrictEqual(payload, prepared.json)) return
     const stored = yield* Effect.catchIf(
       preview(target, { ...allowed, payload, idempotencyKey: undefined, prepared: undefined }),

@@ -2,7 +2,6 @@
 import { Effect, Option, type Schema } from "effect"
 import { ClusterError } from "effect/cluster"
 import type { Workflow, WorkflowEngine } from "effect/workflow"
-import { isDeepStrictEqual } from "node:util"
 import type { Failure } from "../admin/Application.ts"
 import * as RunQueries from "../admin/runs/RunQueries.ts"
 import * as RunRepairs from "../admin/runs/RunRepairs.ts"
@@ -215,7 +214,7 @@ const emit = (
         }
         const stored = Option.getOrUndefined(yield* store.client.get(store.layout.keyed(address, "deferred", event)))
         const first = stored && Records.decode<Format.Row>(stored).envelope.payload as Format.Event
-        if (!isDeepStrictEqual(first?.exit, Exits.success(value))) return yield* refusal
+        if (!Exits.isSame(Exits.success(value), first?.exit)) return yield* refusal
       })
     ),
     Effect.mapError(ErrorResponses.ofAdmin)

@@ -30,7 +30,7 @@ export const handler: Effect.Effect<Handler, never, Actors> = Effect.gen(functio
 
   const serve = (
     request: Request,
-    { allowHosts, allowOrigins = [], authorize, basePath: given = "", parent, stopSignal }: Given
+    { allowHosts, allowOrigins = [], authorize, basePath: given = "", parent, requestBytesMax, stopSignal }: Given
   ): Effect.Effect<Routes.Response | Response, never, Scope.Scope> => {
     const [url, basePath] = [new URL(request.url), given.replace(/^\/?/, "/").replace(/\/$/, "")]
     const path = url.pathname.startsWith(`${basePath}/`) ? url.pathname.slice(basePath.length) : ""
@@ -43,7 +43,8 @@ export const handler: Effect.Effect<Handler, never, Actors> = Effect.gen(functio
     const idempotencyKey = request.headers.get("idempotency-key") ?? undefined
     const lastEventId = request.headers.get("last-event-id") ?? undefined
     const target = { ...exposed, isGuarded: authorize !== "public", stopped: stopSignal && stopped(stopSignal) }
-    return bodyOf(request, authorize !== "public").pipe(
+    const bytesMax = RequestParsing.bytesMaxOf(path, requestBytesMax)
+    return bodyOf(request, authorize !== "public", bytesMax).pipe(
       Effect.flatMap((body) => {
         const incoming = {
           method,
@@ -53,7 +54,8 @@ export const handler: Effect.Effect<Handler, never, Actors> = Effect.gen(functio
           idempotencyKey,
           lastEventId,
           parent,
-          body
+          body,
+          bytesMax
         }
         const guard: Parameters<typeof Authorization.check>[2] = authorize === "public"
           ? authorize
@@ -173,7 +175,7 @@ const unread = (request: Request, body: Uint8Array): Request => {
 
 /** With `keepsBody`, the request can still be read, as for the signature of a webhook. */
 const bodyOf = Effect.fnUntraced(
-  function*(request: Request, keepsBody: boolean): Effect.fn.Return<Uint8Array, Problem.Problem> {
+  function*(request: Request, keepsBody: boolean, bytesMax: number): Effect.fn.Return<Uint8Array, Problem.Problem> {
     if (request.body === null) return new Uint8Array()
     if (request.bodyUsed) {
       return yield* Effect.die(new Error("the body of the request was read before: read that of request.clone()"))
@@ -184,12 +186,12 @@ const bodyOf = Effect.fnUntraced(
       catch: (cause) => Problem.make("invalid_argument", `the body cannot be read: ${String(cause)}`)
     })
     const chunks: Array<Uint8Array> = []
-    for (let bytes = 0; bytes <= Limits.externalPayloadBytesMax;) {
+    for (let bytes = 0; bytes <= bytesMax;) {
       const { done, value } = yield* read
       if (done) return Buffer.concat(chunks)
       chunks.push(value)
       bytes += value.length
     }
-    return yield* Effect.fail(Problem.tooLarge(Limits.externalPayloadBytesMax))
+    return yield* Effect.fail(Problem.tooLarge(bytesMax))
   }
 )

@@ -10,10 +10,11 @@ import * as Codecs from "@dkv/shards/storage/encoding/Codecs"
 import type { DurableStream } from "../DurableStream.ts"
 
 /** JSON (RFC 8259). An empty string is no payload. */
-export const parse = (text: string): Effect.Effect<unknown, Problem.Problem> => {
-  if (Buffer.byteLength(text) > Limits.externalPayloadBytesMax) {
-    return Effect.fail(Problem.tooLarge(Limits.externalPayloadBytesMax))
-  }
+export const parse = (
+  text: string,
+  bytesMax: number = Limits.externalPayloadBytesMax
+): Effect.Effect<unknown, Problem.Problem> => {
+  if (Buffer.byteLength(text) > bytesMax) return Effect.fail(Problem.tooLarge(bytesMax))
   if (text.trim() === "") return Effect.undefined
   const parsed = Result.try((): unknown => JSON.parse(text))
   const mistake = Result.isFailure(parsed)

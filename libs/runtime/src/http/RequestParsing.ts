@@ -36,8 +36,14 @@ export type Name = keyof typeof table
 
 export const routes: Readonly<Record<Name, Route>> = table
 
+/** The size of a request. A program can raise it only for the routes of workflows, because an actor stores no large value. */
+export const bytesMaxOf = (path: string, chosen: number = Limits.externalPayloadBytesMax): number =>
+  /^\/(?:start|execute|emit)\//.test(path) ? chosen : Math.min(chosen, Limits.externalPayloadBytesMax)
+
 /** What a member and the handler of a program have in common. */
 export interface Incoming {
+  /** That of `body`, if it is not the default. */
+  readonly bytesMax?: number
   readonly method: string
   /** Where the routes are mounted. */
   readonly basePath: string
@@ -117,7 +123,7 @@ export const read = Effect.fnUntraced(function*(incoming: Incoming): Effect.fn.R
     type,
     id,
     name,
-    ...yield* contentOf(query, yield* HttpValues.parse(decoder.decode(body))),
+    ...yield* contentOf(query, yield* HttpValues.parse(decoder.decode(body), incoming.bytesMax)),
     idempotencyKey: yield* keyOf(incoming.idempotencyKey && keyIn(incoming.idempotencyKey)),
     timeoutMillis: (yield* timeOf("timeout", query.get("timeout") ?? undefined)) ?? Limits.callMillis,
     delayMillis: yield* timeOf("delay", query.get("delay") ?? undefined),

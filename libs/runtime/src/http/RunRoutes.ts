@@ -108,7 +108,10 @@ const wait = Effect.fnUntraced(
     if (found === undefined) return { key, status: "running" } satisfies Progress
     const progress: Progress = { key, status: Format.statusOf(found.result, found.head) }
     if (found.result?._tag !== "Complete") return progress
-    const { exit } = found.result
+    const exit = yield* Effect.mapError(
+      RunRequests.unpack(store, found.start.envelope.address, found.result.exit),
+      Problem.ofClient
+    )
     return exit._tag === "Success"
       ? { ...progress, result: HttpValues.shown(exit.value) }
       : yield* Effect.fail(problemOf(`${name} "${key}"`, exit.cause))

@@ -75,7 +75,7 @@ export interface Calls extends Caller.Caller {
   readonly workflows: {
     readonly list: (options?: RunAdmin.Filter & Paging) => Promise<Page<RunAdmin.Run>>
     readonly count: (filter?: RunAdmin.Filter) => Promise<Array<RunAdmin.Count>>
-    readonly show: (workflow: Named, key: string) => Promise<RunAdmin.Details>
+    readonly show: (workflow: Named, key: string, options?: RunAdmin.ShowOptions) => Promise<RunAdmin.Details>
     readonly repair: (workflow: Named, key: string, action: RunAdmin.Action) => Promise<void>
     readonly repairAll: (filter: RunAdmin.Filter, action: RunAdmin.Action) => Promise<RunAdmin.Repaired>
     readonly hold: (workflow: Named) => Promise<Array<RunAdmin.Hold>>

@@ -88,7 +88,7 @@ export const ask = <A>(
         const rejection = stop?.()
         hasReturned = exit._tag === "Success" && rejection === undefined
         if (rejection !== undefined) end(rejection)
-        else if (exit._tag === "Success") end(Exit.succeed(ErrorValues.decode(exit.value ?? null)))
+        else if (exit._tag === "Success") end(Exit.succeed(ErrorValues.decode(Exits.valueOf(exit) ?? null)))
         else bridge.fork(Effect.flatten(body.decode(task, exit)), end)
       }
     })

@@ -1,7 +1,8 @@
 /** Removes finished messages and workflows when their time is over. They are listed by kind in the order of their ends. */
+import * as Sweep from "@dkv/workflows/journal/large/Sweep"
 import { Client, type ClientError, Transaction } from "@dkv/client"
 import { Monotonic } from "@dkv/protocol"
-import { Array as Arr, Effect, Option, Stream } from "effect"
+import { Array as Arr, Duration, Effect, Option, Stream } from "effect"
 import * as Limits from "@dkv/shards/base/Limits"
 import { persistently } from "@dkv/shards/base/Retries"
 import * as Holds from "@dkv/shards/placement/Holds"
@@ -30,6 +31,7 @@ export const run = Effect.fnUntraced(
     const window = new RemovalPacing()
     const steps: ReadonlyArray<Effect.Effect<void, Error>> = [
       DeferredDeletes.sweep(store),
+      sweepValues(store, new Map()),
       Effect.flatMap(clock.afterJump, (now) => sweepRuns(store, commits, window, own, times.workflows, now)),
       ...kinds.filter((kind) => times[kind] < Infinity).map((kind) => {
         const ofKind = new RemovalPacing()
@@ -57,9 +59,19 @@ export const removeDue = Effect.fnUntraced(
           : Stream.mapEffect(Stream.grouped(due, Limits.batchMax), (some) => removeUnneeded(store, commits, some))
       )
     }
+    yield* Sweep.sweep(store)
     return removed
   }
 )
+
+/** Removes the large values that no record names, and waits for a change that may have freed others. */
+const sweepValues = Effect.fnUntraced(function*(store: Store, holders: Sweep.Holders) {
+  const { client, layout } = store
+  const [took, { left, revision }] = yield* Effect.timed(Sweep.sweep(store, undefined, holders))
+  yield* Stream.runHead(client.watch({ prefix: left === 0 ? layout.allLarge : layout.prefix, afterRevision: revision }))
+  // It takes at most a twentieth of the time.
+  yield* Effect.sleep(Math.max(Limits.sweepMillisMin, 20 * Duration.toMillis(took)))
+})
 
 /** Removes the runs that are due, and sleeps until there are more, or until a workflow gets another retention. */
 const sweepRuns = Effect.fnUntraced(

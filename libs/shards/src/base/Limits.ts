@@ -77,6 +77,17 @@ export const heldBytesMax: number = 64 * 1024 * 1024
 export const waitingBytesMax: number = 16 * 1024 * 1024
 export const messageOverheadBytes = 2048
 
+/** A payload, a result or an event of a run with more JSON is a large value, and is stored in parts. */
+export const inlineBytesMax: number = recordBytesMax - 2 * messageOverheadBytes
+/** The JSON of a large value. A text of 16 MiB still fits with its quotes, and with some fields around it. */
+export const valueBytesMax: number = 16 * 1024 * 1024 + messageOverheadBytes
+/** Each part is a commit, and other commits wait for those in flight. */
+export const partBytes: number = 256 * 1024
+export const partsInFlightMax = 2
+/** The parts of a writer that has crashed stay for this time. A handler must commit within the second time after it has sent a large value. */
+export const pinMillis = 30_000
+export const handlerPinMillis = 300_000
+
 /** The unfinished messages of one entity in memory. Further ones are read when there is capacity for `refillMin`. */
 export const mailboxMax = 4096
 export const mailboxFloor = 32
@@ -504,7 +515,8 @@ export const relayIdleMillis = 60_000
 export const unreadEvents: ReadonlyArray<{ readonly bytesMax: number; readonly countMax: number }> = [
   { bytesMax: 2048, countMax: 10_000 },
   { bytesMax: 32 * 1024, countMax: 1000 },
-  { bytesMax: recordBytesMax - 2 * messageOverheadBytes, countMax: 32 }
+  { bytesMax: inlineBytesMax, countMax: 32 },
+  { bytesMax: valueBytesMax + inlineBytesMax, countMax: 8 }
 ]
 
 /** The streams of one actor or run. */

@@ -2,7 +2,7 @@
  * Writes `Changes` to the store. The commit of an owner has the condition that the lock of its shard still has the create revision
  * with which the owner took it. So a runner that was paused or cut off changes nothing after its shard has moved.
  */
-import { type Client, type ClientError, Transaction } from "@dkv/client"
+import { type Client, ClientError, Transaction } from "@dkv/client"
 import { Array as Arr, Context, Data, Effect, Option, type Scope } from "effect"
 import { ClusterError, Entity } from "effect/cluster"
 import * as Limits from "../base/Limits.ts"
@@ -38,6 +38,24 @@ export interface Fences {
 }
 
 export const isHeld = ({ held }: Fences, { revision, shard }: Lock): boolean => held(shard)?.revision === revision
+
+/** A key that keeps a large value from its sweep, with its revision (`workflows/journal/large/Uploads.ts`). */
+export interface Pin {
+  readonly key: string
+  readonly revision: number
+}
+
+/** Each commit of the fiber has the condition that they still exist. */
+export const Pins: Context.Reference<ReadonlyArray<Pin>> = Context.Reference<ReadonlyArray<Pin>>("@dkv/actors/Pins", {
+  defaultValue: () => []
+})
+
+export const lostPin = (): ClientError =>
+  new ClientError({
+    reason: "Unavailable",
+    message:
+      "a large value was not stored, because this process was paused or cut off while it wrote that: send it again"
+  })
 
 export type Failure = NotCommitted | ClientError
 
@@ -90,8 +108,19 @@ export const make = ({ client, layout }: Store, fences: Fences): Commits => {
       const address = Context.getOrUndefined(context, Entity.CurrentAddress)
       const fence = shard ?? (address && fenceOf(address))
       if (fence !== undefined || Context.get(context, InWorker)) changes.rank ||= ranks.backlog
-      return commitFenced(changes, fence)
+      const pins = Context.get(context, Pins)
+      return pins.length === 0 ? commitFenced(changes, fence) : commitPinned(changes, fence, pins)
     })
+
+  /** After a conflict the caller would try again, and that is in vain without a pin. */
+  const commitPinned = (changes: Changes.Changes, shard: string | undefined, pins: ReadonlyArray<Pin>) => {
+    for (const { key, revision } of pins) changes.expected.set(key, revision)
+    const checkPins = Effect.flatMap(
+      client.getMany(pins.map(({ key }) => key)),
+      ({ kvs }) => kvs.every(Option.isSome) ? Effect.void : lostPin()
+    )
+    return Effect.tapError(commitFenced(changes, shard), (error) => error === conflict ? checkPins : Effect.void)
+  }
 
   const attempt: Commits["attempt"] = (fill) =>
     Effect.suspend(() => {

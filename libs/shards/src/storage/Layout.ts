@@ -62,6 +62,8 @@ export class Layout {
   readonly secrets: string
   readonly holds: string
   readonly holdOfAll: string
+  readonly allLarge: string
+  readonly allParts: string
 
   constructor(prefix: string) {
     this.prefix = prefix
@@ -93,6 +95,8 @@ export class Layout {
     this.secrets = `${prefix}secret/`
     this.holds = `${prefix}hold/`
     this.holdOfAll = `${prefix}hold/all`
+    this.allLarge = `${prefix}large/`
+    this.allParts = `${prefix}part/`
   }
 
   /** All that the owner of a shard watches. */
@@ -204,6 +208,15 @@ export class Layout {
   /** The index of the streams of an actor. */
   output({ entityId, entityType }: Entity): string {
     return `${this.prefix}output/${part(entityType)}/${part(entityId)}`
+  }
+
+  /** The header of a large value. */
+  large(run: Entity, hash: string): string {
+    return this.allLarge + entityPart(run) + hash
+  }
+
+  parts(run: Entity, hash: string): string {
+    return `${this.allParts}${entityPart(run)}${hash}/`
   }
 
   runLock(run: Entity): string {

@@ -1,4 +1,7 @@
 /** Queues the events that repeat. Each one has a key beside the journal of its run, until a wait moves it into its entry. */
+import * as Values from "./large/Values.ts"
+import * as Exits from "./Exits.ts"
+import * as Uploads from "./large/Uploads.ts"
 import { type ClientError, Transaction } from "@dkv/client"
 import { Clock, Data, Effect, Option } from "effect"
 import * as Limits from "@dkv/shards/base/Limits"
@@ -9,7 +12,7 @@ import type { Address, Layout } from "@dkv/shards/storage/Layout"
 import * as Records from "@dkv/shards/storage/Records"
 import type { Store } from "@dkv/shards/storage/Store"
 import * as Format from "./Format.ts"
-import { type Access, startsInCommit } from "./RunRequests.ts"
+import { type Access, joinOrAttempt, startsInCommit } from "./RunRequests.ts"
 import * as IdempotencyReceipts from "./IdempotencyReceipts.ts"
 
 /** Nothing was stored. */
@@ -21,10 +24,10 @@ export class Refused extends Data.TaggedError("Refused")<{
 export interface Sent extends Pick<Format.Event, "name" | "exit">, IdempotencyReceipts.Keyed {}
 
 /** Within a transaction, it joins that. `address` counts only while the run has not started. */
-export const send = Effect.fnUntraced(function*({ commits, nextId, store }: Access, address: Address, sent: Sent) {
+export const send = Effect.fnUntraced(function*(access: Access, address: Address, sent: Sent) {
+  const { nextId, store } = access
   // The id comes before any read, so the events of one commit keep the order of their calls.
   const event = yield* make(nextId(), address, sent)
-  const transaction = yield* Changes.current
   while (true) {
     const found = yield* look(store, address, event)
     const receipt = yield* orPersistenceError(IdempotencyReceipts.read(store, address, event.name, sent))
@@ -35,8 +38,7 @@ export const send = Effect.fnUntraced(function*({ commits, nextId, store }: Acce
       add(store.layout, changes, found.address, event)
       receipt.put(changes, event.id)
     }
-    if (transaction !== undefined) return fill(transaction)
-    if (yield* commits.attempt(fill)) return
+    if (yield* Uploads.before(access, found.address, [event.exit.large], joinOrAttempt(access, fill))) return
   }
 })
 
@@ -45,12 +47,16 @@ export const make = Effect.fnUntraced(
   function*(
     id: string,
     address: Address,
-    { exit, name }: Sent,
+    { exit: given, name }: Sent,
     moreBytes = 0
   ): Effect.fn.Return<Format.Queued, Refused> {
-    const bytes = Buffer.byteLength(JSON.stringify([name, exit])) + moreBytes
+    const exit = Exits.packed(given, Limits.inlineBytesMax - moreBytes)
+    const bytes = Buffer.byteLength(JSON.stringify([name, exit])) + moreBytes + (exit.large?.bytes ?? 0)
+    const excess = exit._tag === "Success"
+      ? Values.excessOf(exit.large?.bytes ?? 0, "it", "send")
+      : Exits.excessOf(exit, "that event")
     const event: Format.Queued = { id, name, exit, bytes, sentAt: yield* Clock.currentTimeMillis }
-    return classOf(event) < 0 ? yield* refusal("TooLarge", address, event, tooLarge(bytes)) : event
+    return excess === undefined ? event : yield* refusal("TooLarge", address, event, excess)
   }
 )
 
@@ -126,11 +132,6 @@ export const look = Effect.fnUntraced(
   },
   orPersistenceError
 )
-
-const tooLarge = (bytes: number): string =>
-  `it has ${bytes} bytes, and the limit is ${
-    Limits.unreadEvents.at(-1)!.bytesMax
-  }. Store the data elsewhere, and send its name`
 
 const tooMany = ({ bytesMax, countMax }: (typeof Limits.unreadEvents)[number]): string =>
   `that run has ${countMax} unread events of up to ${bytesMax} bytes, which is the limit. It can be sent when that run has taken some`

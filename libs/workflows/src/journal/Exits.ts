@@ -1,4 +1,6 @@
 /** The result of a run, a step or an event as JSON, in the form of Effect's RPC. */
+import { isDeepStrictEqual } from "node:util"
+import * as Values from "./large/Values.ts"
 import { Cause, Effect, Exit, type Schema } from "effect"
 import type { Reply } from "effect/cluster"
 import * as Codecs from "@dkv/shards/storage/encoding/Codecs"
@@ -6,7 +8,9 @@ import * as Limits from "@dkv/shards/base/Limits"
 import * as Interrupts from "@dkv/shards/base/errors/Interrupts"
 import * as Stacks from "@dkv/shards/base/errors/Stacks"
 
-export type Json = Reply.WithExitEncoded["exit"]
+/** With `large`, its value is elsewhere. So use `valueOf` for that of a user. */
+export type Json = Reply.WithExitEncoded["exit"] & { readonly large?: Values.Reference }
+export type Success = Extract<Json, { readonly _tag: "Success" }>
 export type CauseJson = Extract<Json, { readonly _tag: "Failure" }>["cause"]
 export type Any = Exit.Exit<unknown, unknown>
 
@@ -16,6 +20,26 @@ export interface Schemas {
 }
 
 export const success = (value: unknown = null): Json => ({ _tag: "Success", value })
+
+/** A large one must be loaded. */
+export const valueOf = ({ large, value }: Success): unknown => large === undefined ? value : Values.valueOf(large)
+
+/** The same exit with its value in the place of a reference. */
+export const unpacked = (exit: Json): Json => exit.large === undefined ? exit : success(Values.valueOf(exit.large))
+
+/** The form in which it is stored. */
+export const packed = (exit: Json, inlineBytesMax?: number): Json => {
+  const large = exit._tag === "Success" && exit.large === undefined
+    ? Values.pack(exit.value, inlineBytesMax)
+    : undefined
+  return large === undefined ? exit : { _tag: "Success", value: unreadable, large }
+}
+
+/** It is no valid number. So a caller of 0.3.0 fails with this text, and does not take it for the result. */
+const unreadable = { $bigint: "a value above 1 MiB, which needs dkv 0.4" }
+
+export const isSame = (one: Json, other: Json | undefined): boolean =>
+  other !== undefined && isDeepStrictEqual(packed(one), packed(other))
 
 export const defect = (message: string, cause?: unknown): Json => ofEncoded(Exit.die(new Error(message, { cause })))
 
@@ -63,7 +87,7 @@ export const encode = ({ errorSchema, successSchema }: Schemas, exit: Any): Effe
   )
 
 export const decode = ({ errorSchema, successSchema }: Schemas, exit: Json): Effect.Effect<Any, Schema.SchemaError> =>
-  exit._tag === "Success" ? Effect.map(codecOf(successSchema).decode(exit.value ?? null), Exit.succeed) : Effect.map(
+  exit._tag === "Success" ? Effect.map(codecOf(successSchema).decode(valueOf(exit) ?? null), Exit.succeed) : Effect.map(
     Effect.forEach(
       exit.cause,
       (reason): Effect.Effect<Cause.Reason<unknown>, Schema.SchemaError> => {
@@ -80,24 +104,28 @@ export const decode = ({ errorSchema, successSchema }: Schemas, exit: Json): Eff
     (reasons) => Exit.failCause(Cause.fromReasons(reasons))
   )
 
-/** Replaces a result that is too large to store by a defect. */
-export const limited = (exit: Json, title: string): Json => {
+/** Packs a result, or replaces it by a defect if it is too large to store. */
+export const limited = (given: Json, title: string): Json => {
+  const exit = packed(given)
   const excess = excessOf(exit, title)
   return excess === undefined ? exit : defect(excess)
 }
 
-/** Why a result is too large to store, if it is. */
+/** Why a result that is packed is too large to store, if it is. */
 export const excessOf = (exit: Json, title: string): string | undefined => {
+  if (exit._tag === "Success") return Values.excessOf(exit.large?.bytes ?? 0, `the result of ${title}`, "return")
   const bytes = Buffer.byteLength(JSON.stringify(withStack(exit, undefined)))
-  return bytes <= Limits.recordBytesMax ?
-    undefined :
-    `the result of ${title} has ${bytes} bytes, and the limit is ${Limits.recordBytesMax}: store the data elsewhere, and return its name`
+  return bytes <= Limits.recordBytesMax
+    ? undefined
+    : `the error of ${title} has ${bytes} bytes, and the limit is ${Limits.recordBytesMax}: give it less data`
 }
 
 /** Like `encode`, but a result that is too large is a defect too. */
 export const storable = (schemas: Schemas, exit: Any, title: string): Effect.Effect<Json> =>
   Effect.tap(encode(schemas, exit), (json) => {
-    const excess = excessOf(json, title)
+    const excess = json._tag === "Success"
+      ? Values.excessOf(Buffer.byteLength(JSON.stringify(json.value)), `the result of ${title}`, "return")
+      : excessOf(json, title)
     return excess === undefined ? Effect.void : Effect.die(new Error(excess))
   })
 

@@ -36,6 +36,7 @@ export const shapeOf = (encoded: unknown, given: unknown): unknown => {
 /** Whether the run has begun with another payload than this start. One of an older layout has no digest, and loses that payload when it continues. */
 export const differs = ({ head, start: first }: Found, start: Format.Row, given: unknown): boolean => {
   if (first.digest === start.digest) return false
+  if ((first.large ?? start.large) !== undefined) return first.large?.hash !== start.large?.hash
   const [stored, own] = [Format.payloadOf(first), Format.payloadOf(start)]
   const mayHaveContinued = head?.generation !== undefined
   if (first.digest === undefined) return !mayHaveContinued && digestOf(stored, given) !== start.digest

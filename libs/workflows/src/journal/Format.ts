@@ -2,6 +2,7 @@
  * How a run is stored (`docs/internals/actor-formats.md`). Its start, its events and its result are requests and replies, as Effect's cluster engine
  * writes them. So processes of layout 1 can start and await any run. All keys of a run share one prefix, and one read loads them.
  */
+import * as Values from "./large/Values.ts"
 import { Snowflake } from "effect/cluster"
 import { type Address, type Entity, workflowTypes } from "@dkv/shards/storage/Layout"
 import * as Records from "@dkv/shards/storage/Records"
@@ -217,6 +218,8 @@ export interface Row extends Records.Request {
   readonly queued?: Queued
   /** In the start: the `idempotencyKey` of the workflow. A caller of layout 1 leaves it out. */
   readonly ownKey?: string
+  /** In the start: its payload, if that is large. The envelope then has only the parent. */
+  readonly large?: Values.Reference | undefined
   /** In the start: that of its first payload. See `FirstPayload.ts`. */
   readonly digest?: string | undefined
   /** In the start: the user for whom it was started. */
@@ -495,10 +498,27 @@ export const hasFollowed = ({ startedAt }: Entry, earlier: Entry): boolean => st
 export const firstParentOf = ({ envelope }: Row): (Reference & { readonly detached?: boolean | null }) | undefined =>
   (envelope.payload as { readonly [parentField]?: Reference | null })[parentField] ?? undefined
 
-export const payloadOf = ({ envelope }: Row): object => {
+/** A large one must be loaded. */
+export const payloadOf = ({ envelope, large }: Row): object => {
+  if (large !== undefined) return Values.valueOf(large) as object
   const { [parentField]: _, ...payload } = envelope.payload as Record<string, unknown>
   return payload
 }
+
+/** The same start with this payload, in the form in which it is stored. */
+export const withPayload = (start: Row, payload: object): Row => {
+  const [large, parent] = [Values.pack(payload), firstParentOf(start)]
+  const fields = { ...large === undefined && payload, ...parent && { [parentField]: parent } }
+  return { ...start, envelope: { ...start.envelope, payload: fields }, large }
+}
+
+/** The large values of a step. */
+export const largeOf = ({ exit, taken }: Entry): Array<Values.Reference> =>
+  exit?.large === undefined && taken?.exit.large === undefined ? [] : [exit?.large ?? taken!.exit.large!]
+
+/** The large value of a row that is an event, or a message that brings one. */
+export const largeEventOf = ({ envelope: { payload, tag }, queued }: Row): Values.Reference | undefined =>
+  (queued ?? (tag === "deferred" ? payload as Event : undefined))?.exit?.large
 
 export const timeOf = (id: string): number => Snowflake.timestamp(Snowflake.Snowflake(id))
 

@@ -1,4 +1,5 @@
 /** All that is stored about one run, in memory. */
+import type { Reference } from "./large/Values.ts"
 import * as Limits from "@dkv/shards/base/Limits"
 import * as Format from "./Format.ts"
 import { UnreadEvents } from "./UnreadEvents.ts"
@@ -42,6 +43,8 @@ export class Journal {
   /** Its size in the store, without the unread events. */
   bytes = 0
   hasLayout1Steps = false
+  /** The large values of its start, its steps and its single events. */
+  private readonly counted = new Set<Reference>()
   private isUnseeded = false
   private values = 0
   private held: Format.Entry | undefined
@@ -54,6 +57,15 @@ export class Journal {
   /** About its size in memory. Each value in JSON takes a few words once it is parsed, and the body has a copy. */
   get weight(): number {
     return this.bytes + 48 * this.values + this.unread.weight
+  }
+
+  get hasLarge(): boolean {
+    return this.counted.size > 0
+  }
+
+  /** All large values that its body may need. */
+  get large(): Array<Reference> {
+    return [...this.counted, ...this.unread.large]
   }
 
   /** See `Seeds.ts`. */
@@ -114,6 +126,14 @@ export class Journal {
   set(entry: Format.Entry): void {
     this.entries.set(Format.keyOf(entry), entry)
     if (entry.failure !== undefined) this.held = entry
+    for (const reference of Format.largeOf(entry)) this.countLarge(reference)
+  }
+
+  countLarge(reference: Reference | undefined): void {
+    if (reference === undefined || this.counted.has(reference)) return
+    this.counted.add(reference)
+    this.bytes += reference.bytes
+    this.values += Math.ceil(reference.bytes / 48)
   }
 
   count(json: Uint8Array): void {
@@ -126,6 +146,7 @@ export class Journal {
   add(key: string, row: Format.Row, revision: number): void {
     const { entry, envelope: { payload, requestId, tag }, head } = row
     if (row.key !== undefined) this.revisions.set(key, revision)
+    if (row.queued === undefined) this.countLarge(row.large ?? Format.largeEventOf(row))
     if (entry !== undefined) {
       this.set(entry)
       this.ids.set(Format.keyOf(entry), requestId)

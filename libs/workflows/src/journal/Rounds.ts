@@ -30,7 +30,7 @@ export const put = (layout: Layout, { writes }: Changes, journal: Journal, id: s
       withEvent(journal, entry)
     )
   }
-  const isAbridged = lengthOf(whole) > Limits.earlierRoundLengthMax || undefined
+  const isAbridged = journal.hasLarge || lengthOf(whole) > Limits.earlierRoundLengthMax || undefined
   const { entries, payload } = isAbridged ? abridge(whole) : whole
   const round: Format.Round = { number, stoppedAt, payload, steps: Folded.pack(entries, stoppedAt), isAbridged }
   const key = String(number % Limits.earlierRoundsMax)
@@ -89,7 +89,7 @@ const abridge = ({ entries, payload: given }: Content): Content => {
 }
 
 const cutExit = (exit: Exits.Json): Exits.Json =>
-  exit._tag === "Success" ? Exits.success(cut(exit.value)) : {
+  exit._tag === "Success" ? Exits.success(cut(Exits.valueOf(exit))) : {
     ...exit,
     cause: exit.cause.map((reason) =>
       reason._tag === "Fail"

@@ -1,4 +1,7 @@
 /** What any process can do with a run: start it, send it an event, wake it, and read its result. */
+import * as Values from "./large/Values.ts"
+import * as Exits from "./Exits.ts"
+import * as Uploads from "./large/Uploads.ts"
 import type { Client, ClientError } from "@dkv/client"
 import { Clock, Effect, Option, Stream } from "effect"
 import type { ClusterError } from "effect/cluster"
@@ -70,6 +73,22 @@ export const find = Effect.fnUntraced(
   }
 )
 
+/** The result of a run with its value, if it has one. */
+export const resultOf = (store: Store, run: Entity): Effect.Effect<Format.Result | undefined, ClientError> =>
+  Effect.flatMap(
+    find(store, run),
+    (found): Effect.Effect<Format.Result | undefined, ClientError> =>
+      found?.result?._tag === "Complete"
+        ? Effect.map(unpack(store, run, found.result.exit), (exit) => ({ _tag: "Complete", exit }))
+        : Effect.succeed(found?.result)
+  )
+
+/** An exit of this run with its value, which is read if it is large. */
+export const unpack = (store: Store, run: Entity, exit: Exits.Json): Effect.Effect<Exits.Json, ClientError> =>
+  exit.large === undefined
+    ? Effect.succeed(exit)
+    : Effect.map(Values.load(store, run, [exit.large]), () => Exits.unpacked(exit))
+
 /** That of a stored start. */
 export const idIn = (stored: Client.KeyValue | undefined): string | undefined =>
   stored && Records.decode<Format.Row>(stored).envelope.requestId
@@ -99,7 +118,10 @@ export const listingOf = (
  * Returns false if the run exists already, or if the secret of its workflow has just changed. Within a transaction, only the commit
  * shows the first. With `given`, which is from `FirstPayload.shapeOf`, the payloads are then compared later.
  */
-export const start = Effect.fnUntraced(function*(access: Access, row: Format.Row, given?: unknown) {
+export const start = (access: Access, row: Format.Row, given?: unknown): Written<boolean> =>
+  Uploads.before(access, row.envelope.address, [row.large], putStart(access, row, given))
+
+const putStart = Effect.fnUntraced(function*(access: Access, row: Format.Row, given: unknown) {
   const { nextId, store, store: { layout } } = access
   const { address } = row.envelope
   if ((yield* Changes.current) !== undefined) {
@@ -126,11 +148,12 @@ export const signal = Effect.fnUntraced(
   function*(
     access: Access,
     entity: Entity,
-    { idempotencyKey, step, ...event }: Format.Event & IdempotencyReceipts.Keyed,
+    { idempotencyKey, step, ...given }: Format.Event & IdempotencyReceipts.Keyed,
     early?: Address,
     notice?: () => Changes.Notice
   ) {
     const { client, layout } = access.store
+    const event = { ...given, exit: Exits.packed(given.exit) }
     const keys = [layout.keyed(entity, "run", ""), layout.keyed(entity, "deferred", event.name), layout.removed(entity)]
     while (true) {
       const [run, earlier, removed] = (yield* client.getMany(keys)).kvs.map(Option.getOrUndefined)
@@ -149,7 +172,7 @@ export const signal = Effect.fnUntraced(
       }
       const transaction = yield* Changes.current
       if (transaction !== undefined) receipt.put(transaction, row.envelope.requestId)
-      if (yield* send(access, row, expectRun, notice)) return true
+      if (yield* Uploads.before(access, address, [event.exit.large], send(access, row, expectRun, notice))) return true
     }
   },
   orPersistenceError
@@ -216,6 +239,14 @@ export const wake = (
   const row = Format.row(requestId, address, "resume", undefined, { childExecutionId: topic })
   writes.set(layout.pending(row.envelope), Records.encode({ ...row, isSingle: true }))
 }
+
+/** Adds writes to the transaction of this fiber, or else commits them. Returns false at a conflict. */
+export const joinOrAttempt = ({ commits }: Access, fill: (changes: Changes.Changes) => void): Written<boolean> =>
+  Effect.flatMap(
+    Changes.current,
+    (transaction) =>
+      transaction === undefined ? commits.attempt(fill) : Effect.as(Effect.sync(() => fill(transaction)), true)
+  )
 
 /** Stores a request unless its key exists. Within a transaction it joins that, with `check` and without `more`. A duplicate then writes `notice`. */
 export const send = (

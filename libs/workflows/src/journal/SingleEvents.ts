@@ -1,6 +1,6 @@
 /** Sends an event that does not repeat. One that no run can take is refused, so that its sender does not report a success. */
 import { Effect, Option } from "effect"
-import { isDeepStrictEqual } from "node:util"
+import * as Exits from "./Exits.ts"
 import * as EventQueue from "./EventQueue.ts"
 import type * as Format from "./Format.ts"
 import * as IdempotencyReceipts from "./IdempotencyReceipts.ts"
@@ -50,7 +50,7 @@ const attempt = Effect.fnUntraced(
     const stored = Option.getOrUndefined(yield* client.get(layout.keyed(address, "deferred", sent.name)))
     if (ids.has(RunRequests.idIn(stored))) return undefined
     const first = stored && Records.decode<Format.Row>(stored).envelope.payload as Format.Event
-    if (kind === "deferred" && isDeepStrictEqual(first?.exit, exit)) return undefined
+    if (kind === "deferred" && Exits.isSame(exit, first?.exit)) return undefined
     return hasEnded || stored === undefined
       ? EventQueue.ended(address, sent)
       : EventQueue.refusal("Duplicate", address, sent, duplicate)

@@ -1,4 +1,5 @@
 /** The repeated events of one run that no wait has taken. Those of each name are in the order of their commits. */
+import type { Reference } from "./large/Values.ts"
 import * as Limits from "@dkv/shards/base/Limits"
 import type * as Format from "./Format.ts"
 
@@ -6,6 +7,8 @@ export class UnreadEvents {
   size = 0
   /** About their size in memory. */
   weight = 0
+  /** Their large values. */
+  readonly large: Set<Reference> = new Set()
   private readonly byName = new Map<string, Array<Format.Queued>>()
   /** A read has shown all events up to this revision. */
   private readonly revision: number
@@ -36,6 +39,7 @@ export class UnreadEvents {
     others.splice(others.findLastIndex((other) => inOrder(other, event) < 0) + 1, 0, event)
     this.byName.set(event.name, others)
     this.size++
+    if (event.exit.large !== undefined) this.large.add(event.exit.large)
     this.weight += weightOf(event)
   }
 
@@ -51,6 +55,7 @@ export class UnreadEvents {
     all.splice(all.indexOf(event), 1)
     if (all.length === 0) this.byName.delete(event.name)
     this.size--
+    if (event.exit.large !== undefined) this.large.delete(event.exit.large)
     this.weight -= weightOf(event)
     return event
   }

@@ -2,6 +2,8 @@
  * One run at its owner, while its mailbox has messages. A message is only a reason to look: each round loads the journal, and acts on what
  * is stored. The start of a run stays in the mailbox until the run is suspended or finished.
  */
+import * as Values from "../journal/large/Values.ts"
+import { LargeValues } from "./LargeValues.ts"
 import type { Unseen } from "../journal/StartBatches.ts"
 import { Signal } from "@dkv/protocol"
 import { Clock, Deferred, type Duration, Effect, Exit, Fiber, Semaphore, Context } from "effect"
@@ -49,6 +51,8 @@ export interface Place {
   readonly isCrowded: () => boolean
   /** Counts the run among those that load their journals. */
   readonly whileLoading: <A>(load: Effect.Effect<A>) => Effect.Effect<A>
+  /** Waits until there is room for a journal of this size, and notes it. */
+  readonly reserve: (bytes: number) => Effect.Effect<void>
   /** Notes the size of its journal. Returns false if the run should free its memory. */
   readonly weigh: (bytes: number) => boolean
   /** Gives the place up during a wait, and takes one again after it. `wait` gets the number of blocked runs. */
@@ -90,6 +94,7 @@ export class OwnedRun {
   private unread: UnreadEvents | undefined
   /** One fiber at a time acts on the requests for a start. */
   private starting: Semaphore.Semaphore | undefined
+  private loadingEvents: Semaphore.Semaphore | undefined
   private isClosing = false
   private isHeld = false
   /** The writer has interrupted the round, because its journal is out of date. A closed client interrupts each round at once. */
@@ -125,6 +130,10 @@ export class OwnedRun {
         yield* this.advanceStarts()
         continue
       }
+      if (RunMessages.unloaded(this.mailbox).length > 0) {
+        yield* this.loadEvents()
+        continue
+      }
       if (this.messages.length === 0) return
       if (this.address.entityType === Format.clockType) {
         yield* Effect.forEach(this.messages, (message) => Layout1Sleeps.end(this.shared, message))
@@ -152,6 +161,7 @@ export class OwnedRun {
   }
 
   onMessages(): void {
+    if (this.live !== undefined) this.loadEventsBeside()
     if (this.hasStarts && !this.isClosing) this.shared.fork(this.advanceStarts())
     if (this.live !== undefined) this.wake(this.live.loaded, this.live.pass, [])
     else if (this.isAway || (this.blocks > 0 && this.messages.some((message) => !isStart(message)))) {
@@ -256,6 +266,19 @@ export class OwnedRun {
     )
   }
 
+  /** Reads the large events in its mailbox. */
+  private loadEvents(): Effect.Effect<void> {
+    const { address, mailbox, shared } = this
+    this.loadingEvents ??= Semaphore.makeUnsafe(1)
+    return this.loadingEvents.withPermit(RunMessages.loadEvents(shared, address, mailbox))
+  }
+
+  /** The same while its pass goes on. */
+  private loadEventsBeside(): void {
+    if (RunMessages.unloaded(this.mailbox).length === 0) return
+    this.shared.fork(Effect.map(this.loadEvents(), () => this.onMessages()))
+  }
+
   private round(): Effect.Effect<RoundEnd> {
     const { address, lock, shared: { store: { layout }, youngRuns } } = this
     const youth = new Youth({ address, layout, lock, mailbox: this.mailbox.prefix, youngRuns })
@@ -299,7 +322,15 @@ export class OwnedRun {
     // Only a round that begins with the kill has its rank. The results of an earlier one could take the space of all kills.
     const rankMax = journal.events.has(control.kill) ? ranks.control : ranks.undo
     const young = youth.begin(journal, hint)
+    const quota = (): Quota | undefined => this.quotaFor(journal)
+    const rank = (): number => this.rankOf(journal)
+    const onGrowth = (): void => {
+      youth.end()
+      this.place.weigh(journal.weight)
+    }
+    const large = new LargeValues({ shared, journal, quota, rank, onGrowth })
     const writer = new Writer({
+      pins: large.pins,
       store,
       groupCommit,
       lock: fence,
@@ -308,8 +339,8 @@ export class OwnedRun {
       chunk: () => rows,
       takeLine: () => young?.takeLine(),
       revisions: journal.revisions,
-      quota: () => this.quotaFor(journal),
-      rank: () => this.rankOf(journal),
+      quota,
+      rank,
       rankMax,
       hasNewQuota: shared.reserveLock.released,
       explain: shared.sender.reserve.explain,
@@ -320,7 +351,7 @@ export class OwnedRun {
     })
     const rows: RunWrites = new RunWrites(shared.sender, address, journal, young)
     youth.attach(writer, rows)
-    const loaded = this.loaded = { shared, lock: fence, journal, writer, rows, endYouth: youth.end }
+    const loaded = this.loaded = { shared, lock: fence, journal, writer, rows, large, endYouth: youth.end }
     this.isBusy = true
     return yield* Effect.ensuring(
       Effect.tap(Effect.gen(() => this.act(loaded, verdict)), () => {
@@ -329,6 +360,7 @@ export class OwnedRun {
       }),
       Effect.sync(() => {
         writer.close()
+        large.close()
         shared.reserveLock.release(this)
         this.isBusy = false
         for (const message of this.mailbox.entries.values()) {
@@ -413,6 +445,13 @@ export class OwnedRun {
     const known = this.messages.filter(({ created }) => this.asleep !== undefined || created <= journal.revision)
     if (start === undefined || !RunMessages.isAwake(journal, known)) {
       return yield* RunMessages.dismiss(loaded, this.address, known)
+    }
+    // A kill needs no value.
+    if (!journal.large.every(Values.isLoaded) && (!events.has(control.kill) || events.has(control.restart))) {
+      yield* this.place.reserve(journal.weight)
+      yield* persistently("read a large value")(
+        Values.load(shared.store, this.address, journal.large, journal.revision)
+      )
     }
     this.isInDoubt ||= head?.isInDoubt === true
     if (start.steps !== undefined) yield* Restarts.unfold(writer, rows)
@@ -518,7 +557,10 @@ export class OwnedRun {
     )
     this.live = { loaded, pass }
     const ended = yield* Effect.ensuring(
-      pass.run(this.ownerOf(loaded), () => this.wake(loaded, pass, topics)),
+      pass.run(this.ownerOf(loaded), () => {
+        this.wake(loaded, pass, topics)
+        this.loadEventsBeside()
+      }),
       Effect.sync(() => {
         this.live = undefined
         this.isInDoubt = pass.state.isInDoubt

@@ -1,4 +1,5 @@
 /** Stores, logs and counts how a pass has ended. */
+import type { LargeValues } from "./LargeValues.ts"
 import { Cause, Clock, Effect, ErrorReporter, Exit } from "effect"
 import * as Limits from "@dkv/shards/base/Limits"
 import * as StoredRequests from "@dkv/shards/storage/StoredRequests"
@@ -28,6 +29,7 @@ export interface Loaded {
   readonly journal: Journal
   readonly writer: Writer
   readonly rows: RunWrites
+  readonly large: LargeValues
   /** Later steps get keys of their own. Earlier ones get theirs before the next write that is added. */
   readonly endYouth: () => void
 }
@@ -36,7 +38,10 @@ export const finish = Effect.fnUntraced(function*(run: Loaded, schemas: Exits.Sc
   const { journal, rows, shared: { counts, nextId, store }, writer } = run
   const [title, { address }] = [Format.titleOf(journal.start!), journal.start!.envelope]
   const encoded = yield* Effect.exit(Exits.encode(schemas, given))
-  const exit = Exits.limited(Exit.isSuccess(encoded) ? encoded.value : Exits.ofEncoded(encoded), title)
+  let exit = Exits.limited(Exit.isSuccess(encoded) ? encoded.value : Exits.ofEncoded(encoded), title)
+  if (exit.large !== undefined) {
+    exit = { ...exit, large: { ...exit.large, revision: yield* run.large.keep(exit.large) } }
+  }
   const [status, since] = [exit._tag === "Success" ? "completed" : "failed", yield* Clock.currentTimeMillis] as const
   yield* release(run)
   const ticket = journal.entries.get(Format.keyOf(Format.limitStep))?.ticket

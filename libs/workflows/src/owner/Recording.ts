@@ -14,7 +14,7 @@ export const of = (
   loaded: Loaded,
   onResult: () => void
 ): Omit<Owner, "isCrowded"> => {
-  const { endYouth, journal, rows, shared, writer } = loaded
+  const { endYouth, journal, large, rows, shared, writer } = loaded
   /** A step may report its progress faster than the store commits. Then only the newest labels are written. */
   let unstored: Edits | undefined
   let isBlocked = journal.head?.status === "blocked"
@@ -29,6 +29,7 @@ export const of = (
     if (failing !== undefined || (listed && keyOf(listed)) === keyOf(entry)) rows.setFailing(changes, failing)
   }
   return {
+    keep: (reference) => large.keep(reference),
     note: ({ ended, entries, labels, turn, unread }, appended, done) => {
       const taken = ended?.entry.taken
       let rest = entries

@@ -3,7 +3,7 @@
  * keeps out the actors or the children that it needs. A run that waits, or is blocked, has no place.
  */
 import { Unseen } from "../journal/StartBatches.ts"
-import { type Duration, Effect, type Fiber, Scope } from "effect"
+import { type Duration, Effect, type Fiber, Latch, Scope, Semaphore } from "effect"
 import type { InboxEntry } from "@dkv/shards/delivery/inbox/Mailboxes"
 import * as Limits from "@dkv/shards/base/Limits"
 import type { HeldLock } from "@dkv/shards/placement/ShardLocks"
@@ -28,7 +28,7 @@ interface Shard {
   isInDoubt: boolean
 }
 
-export interface Setting extends Omit<RunServices, "cache" | "counts" | "definitions" | "reserveLock"> {
+export interface Setting extends Omit<RunServices, "cache" | "counts" | "definitions" | "reserveLock" | "uploads"> {
   readonly cacheBytes: number
   /** The places of each type. */
   readonly places: () => number
@@ -49,20 +49,22 @@ export class ResidentRuns {
   private readonly staying = new Map<OwnedRun, Fiber.Fiber<void>>()
   private readonly definitions = new Map<string, Definition>()
   private readonly shards = new Map<string, Shard>()
-  /** By type: the places in use, and the blocked runs that wait for one. */
-  private readonly types = new Map<string, { used: number; readonly returning: Set<() => void> }>()
+  /** By type: the places in use, the bytes of their journals, and the blocked runs that wait for one. */
+  private readonly types = new Map<string, { used: number; bytes: number; readonly returning: Set<() => void> }>()
   /** The mailboxes that have a run. One may close and open again before its run has ended. */
   private readonly busy = new Map<string, OwnedRun>()
   private readonly shared: RunServices & Setting
   /** The journals of the runs that work, and the runs that load one. */
   private bytes = 0
   private loads = 0
+  private readonly hasShrunk = Latch.makeUnsafe()
 
   constructor(setting: Setting) {
     this.shared = {
       ...setting,
       cache: new Cache(setting.cacheBytes),
       reserveLock: new ReserveLock(),
+      uploads: Semaphore.makeUnsafe(1),
       definitions: this.definitions,
       counts: this.counts
     }
@@ -105,7 +107,9 @@ export class ResidentRuns {
     const { fork, holds, mailboxes, onCapacity, places } = this.shared
     if (holds.isHeld(address.entityType)) return false
     const shard = this.shards.get(mailbox.shard.name)
-    if (!this.types.has(address.entityType)) this.types.set(address.entityType, { used: 0, returning: new Set() })
+    if (!this.types.has(address.entityType)) {
+      this.types.set(address.entityType, { used: 0, bytes: 0, returning: new Set() })
+    }
     const type = this.types.get(address.entityType)!
     // Each type can always have one run, because the others may wait for it.
     const isCrowded = (): boolean =>
@@ -148,11 +152,23 @@ export class ResidentRuns {
       })
     let weight = 0
     const weigh = (bytes: number): boolean => {
-      this.bytes += bytes - weight
+      const growth = bytes - weight
       weight = bytes
+      this.bytes += growth
+      type.bytes += growth
+      if (growth < 0) this.hasShrunk.openUnsafe()
       return type.used <= 1 || this.bytes < 2 * this.shared.mailboxes.budget.workingBytesMax
     }
-    const run = new OwnedRun(this.shared, shard, mailbox, address, { isCrowded, leaveFor, weigh, whileLoading })
+    const reserve: Place["reserve"] = (bytes) =>
+      Effect.suspend(() => {
+        weigh(0)
+        const hasRoom = type.bytes === 0 || this.bytes + bytes <= this.shared.mailboxes.budget.workingBytesMax
+        if (hasRoom) weigh(bytes)
+        else this.hasShrunk.closeUnsafe()
+        return hasRoom ? Effect.void : Effect.andThen(this.hasShrunk.await, reserve(bytes))
+      })
+    const place = { isCrowded, leaveFor, reserve, weigh, whileLoading }
+    const run = new OwnedRun(this.shared, shard, mailbox, address, place)
     setPlace(true)
     this.size++
     this.busy.set(mailbox.prefix, run)

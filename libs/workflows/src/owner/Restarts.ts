@@ -2,6 +2,7 @@
  * Drops steps from a journal. That may take many commits. The event that asks for it goes with the last one, so the next owner completes
  * what this one has begun.
  */
+import * as Exits from "../journal/Exits.ts"
 import { Effect } from "effect"
 import { isDeepStrictEqual } from "node:util"
 import * as Limits from "@dkv/shards/base/Limits"
@@ -129,7 +130,8 @@ export const restart = (run: PassOutcomes.Loaded): Effect.Effect<void> => {
       writer.add({ fill: (changes) => PassOutcomes.wakeParent(run, changes, parent) })
     }
   }
-  return writer.commit((changes) => {
+  const next = payload && Format.withPayload(journal.start!, payload)
+  const commit = writer.commit((changes) => {
     if (payload === undefined) drop(all[at])(changes)
     for (const name of outdated) rows.removeEvent(changes, name)
     rows.setFailing(changes, undefined)
@@ -145,11 +147,11 @@ export const restart = (run: PassOutcomes.Loaded): Effect.Effect<void> => {
       open: undefined,
       waits: undefined
     })
-    if (payload === undefined) return
-    const start = journal.start!
-    const envelope = { ...start.envelope, payload: { ...payload, [Format.parentField]: Format.firstParentOf(start) } }
-    changes.writes.set(layout.request(Records.nameOf(start)), Records.encode({ ...start, envelope }))
+    if (next === undefined) return
+    const start = { ...journal.start!, envelope: next.envelope, large: next.large }
+    changes.writes.set(layout.request(Records.nameOf(start)), Records.encode(start))
   })
+  return next?.large === undefined ? commit : Effect.andThen(run.large.keep(next.large), commit)
 }
 
 /** Whether the run has begun to undo its steps since an operator has asked for its restart. */
@@ -199,4 +201,4 @@ const removeChunks = (writer: Writer, rows: RunWrites): void => {
   }
 }
 
-const valueOf = <A>({ events }: Journal, name: string): A => (events.get(name)!.exit as { readonly value: A }).value
+const valueOf = <A>({ events }: Journal, name: string): A => Exits.valueOf(events.get(name)!.exit as Exits.Success) as A

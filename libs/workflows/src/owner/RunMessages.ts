@@ -1,4 +1,5 @@
 /** The messages in the mailbox of a run. */
+import * as Values from "../journal/large/Values.ts"
 import { Client } from "@dkv/client"
 import { Effect } from "effect"
 import * as Limits from "@dkv/shards/base/Limits"
@@ -20,9 +21,30 @@ const { control } = Format
 
 type RunMessages = ReadonlyArray<InboxEntry>
 
-/** Those for the run itself. */
-export const claimed = ({ entries }: Mailbox): Array<InboxEntry> =>
-  [...entries.values()].filter((message) => message.state === "claimed" && !isAboutStarts(message))
+/** Those for the run itself. A large event comes once it is loaded, and no later message overtakes it. */
+export const claimed = ({ entries }: Mailbox): Array<InboxEntry> => {
+  const all = [...entries.values()].filter((message) => message.state === "claimed" && !isAboutStarts(message))
+  const end = all.findIndex(isUnloaded)
+  return end < 0 ? all : all.filter((message, at) => at < end || isStart(message))
+}
+
+export const unloaded = ({ entries }: Mailbox): Array<InboxEntry> =>
+  [...entries.values()].filter((message) => message.state === "claimed" && isUnloaded(message))
+
+const isUnloaded = ({ record }: InboxEntry): boolean => {
+  const large = Format.largeEventOf(record)
+  return large !== undefined && !Values.isLoaded(large)
+}
+
+/** A message keeps its value in the store. */
+export const loadEvents = ({ store }: RunServices, address: Address, mailbox: Mailbox): Effect.Effect<void> =>
+  persistently("read a large event")(Effect.suspend(() =>
+    Effect.forEach(
+      unloaded(mailbox),
+      ({ created, record }) => Values.load(store, address, [Format.largeEventOf(record)!], created),
+      { discard: true }
+    )
+  ))
 
 /** Those about the requests for a start. */
 export const aboutStarts = ({ entries }: Mailbox): Array<InboxEntry> =>
@@ -78,8 +100,12 @@ export const deliver = (
 export const deliverStored = (pass: Pass, events: Iterable<Client.KeyValue>): void => {
   const { journal } = pass.state
   const topics: Array<string> = []
-  for (const stored of events) {
-    const row = Records.decode<Format.Row>(stored)
+  const all = Array.from(events, (stored) => ({ stored, row: Records.decode<Format.Row>(stored) }))
+  // A large event waits for the next owner too, and no other may overtake it.
+  if (all.some(({ row, stored }) => Format.largeEventOf(row) !== undefined && stored.modRevision > journal.revision)) {
+    return
+  }
+  for (const { row, stored } of all) {
     if (row.queued !== undefined) {
       journal.unread.receive(row.queued, stored.modRevision)
       topics.push(row.queued.name)

@@ -1,5 +1,5 @@
 /** The services that all runs of a runner share. */
-import type { Deferred, Effect, Fiber, Scheduler } from "effect"
+import type { Deferred, Effect, Fiber, Scheduler, Semaphore } from "effect"
 import type { GroupCommit } from "@dkv/shards/storage/GroupCommit"
 import type { Mailboxes } from "@dkv/shards/delivery/inbox/Mailboxes"
 import type { Sender } from "@dkv/shards/delivery/outbox/Sender"
@@ -27,6 +27,8 @@ export interface RunServices extends Access {
     run: { readonly requestId: string; readonly title: string; readonly left: Deferred.Deferred<boolean> }
   ) => Effect.Effect<string | undefined>
   readonly cache: Cache
+  /** One large value is written at a time, so that small commits get their turns. */
+  readonly uploads: Semaphore.Semaphore
   readonly youngRuns: YoungRuns
   readonly reserveLock: ReserveLock
   readonly limiter: Limiter

@@ -52,6 +52,7 @@ export class RunWrites {
   }
 
   putEntry(changes: Changes, entry: Format.Entry): void {
+    for (const reference of Format.largeOf(entry)) this.journal.countLarge(reference)
     if (this.young?.add(entry) === true) return
     this.spill(changes)
     this.putStored(changes, entry)
@@ -265,7 +266,8 @@ export class RunWrites {
       return []
     }
     const stored = journal.inOrder
-    const folded = stored.length === 0 || journal.bytes > Limits.foldedJournalBytesMax
+    // A sweep could not find a reference in compressed steps.
+    const folded = stored.length === 0 || journal.hasLarge || journal.bytes > Limits.foldedJournalBytesMax
       ? undefined
       : Records.encode(Folded.fold(start, stored, head))
     const isFolded = folded !== undefined && folded.length <= Limits.foldedBytesMax

@@ -8,7 +8,7 @@ import * as Limits from "@dkv/shards/base/Limits"
 import { isFull, isOutage, persistently } from "@dkv/shards/base/Retries"
 import type { Quota } from "@dkv/shards/storage/space/Quota"
 import { Changes } from "@dkv/shards/storage/Changes"
-import type { Failure, Lock } from "@dkv/shards/storage/Commits"
+import type { Failure, Lock, Pin } from "@dkv/shards/storage/Commits"
 import type { Line } from "@dkv/shards/storage/JournalSlots"
 import type { Store } from "@dkv/shards/storage/Store"
 import { ranks } from "@dkv/shards/storage/space/Thresholds"
@@ -32,6 +32,8 @@ export interface Setting {
   /** The mod revisions of the guarded keys. A key without one is missing. */
   readonly revisions: Map<string, number>
   readonly isGuarded: (key: string) => boolean
+  /** Those of the large values that it may write. Without one of them, its journal is out of date. */
+  readonly pins: ReadonlyArray<Pin>
   /** The entries that the writes of a commit have collected. */
   readonly chunk: () => { readonly isChunkFull: boolean; readonly putChunk: (changes: Changes) => void }
   /** What they have added to the shared journal. */
@@ -143,14 +145,15 @@ export class Writer {
 
   /** Adds a condition for each key of the run that is written, and returns those keys. */
   private guard(changes: Changes, own: Changes | undefined): Array<string> {
-    const { isGuarded, revisions } = this.setting
+    const { isGuarded, pins, revisions } = this.setting
     for (const key of changes.removals) changes.writes.delete(key)
     const guarded = [...changes.writes.keys()].filter((key) => isGuarded(key) && own?.writes.has(key) !== true)
     for (const key of guarded) changes.expected.set(key, revisions.get(key) ?? 0)
     changes.onCommit.push((revision) => {
       for (const key of guarded) revisions.set(key, changes.writes.get(key) === undefined ? 0 : revision)
     })
-    return guarded
+    for (const { key, revision } of pins) changes.expected.set(key, revision)
+    return pins.length === 0 ? guarded : [...guarded, ...pins.map(({ key }) => key)]
   }
 
   private settle(unit: Unit, writes: ReadonlyArray<Write>, guarded: ReadonlyArray<string>, verdict: Verdict): void {

@@ -1,4 +1,5 @@
 /** Runs the attempts of one pass, with their timeouts and their places in limits. */
+import type { Reference } from "../journal/large/Values.ts"
 import { Clock, Context, Effect, Scheduler } from "effect"
 import * as Limits from "@dkv/shards/base/Limits"
 import { repeatPause } from "@dkv/shards/base/Retries"
@@ -27,6 +28,8 @@ export interface Owner extends Host {
   /** Calls back when the entries that the core has noted are committed. */
   readonly afterNotes: (next: () => void) => void
   readonly append: Write
+  /** Stores the parts of a large result. */
+  readonly keep: (reference: Reference) => Effect.Effect<unknown>
   /** The monotonic time. */
   readonly elapsed: () => number
   /** Asks for a call of `check` at that time. */
@@ -215,10 +218,10 @@ export class AttemptRunner {
       }
     } else if (given._tag === "Result") {
       const isStep = step.request.kind === "step"
-      const reason = Exits.excessOf(given.exit, isStep ? "the step" : titleOf(step))
-      if (reason !== undefined) {
-        attempted = isStep ? { _tag: "Error", reason, isMistake: true } : Task.result(Exits.defect(reason))
-      }
+      const exit = Exits.packed(given.exit)
+      const reason = Exits.excessOf(exit, isStep ? "the step" : titleOf(step))
+      if (reason === undefined) attempted = exit === given.exit ? given : { ...given, exit }
+      else attempted = isStep ? { _tag: "Error", reason, isMistake: true } : Task.result(Exits.defect(reason))
     }
     const report = (): void => {
       this.all.delete(step)
@@ -227,8 +230,13 @@ export class AttemptRunner {
     }
     running.slowAt = running.timeoutAt = Infinity
     running.job = undefined
-    if (step.entry.ticket === undefined) report()
-    else this.fork(running, limiter.release(lock, step.entry.ticket), report)
+    const release = (): void => {
+      if (step.entry.ticket === undefined) report()
+      else this.fork(running, limiter.release(lock, step.entry.ticket), report)
+    }
+    const large = attempted._tag === "Result" ? attempted.exit.large : undefined
+    if (large === undefined) release()
+    else this.fork(running, this.owner.keep(large), release)
   }
 
   private fork<A>(running: Running, effect: Effect.Effect<A>, next: (value: A) => void): void {

@@ -86,6 +86,7 @@ const ownerOf = ({ dependencies: { pacing }, state: { journal } }: Pass): Owner 
     note: (_note, _appended, done) => commits.scheduleTask(done, 0),
     store: (_entry, _own, done) => commits.scheduleTask(() => done("committed"), 0),
     append: ignore,
+    keep: () => Effect.void,
     onReplayed: ignore,
     markUndoing: ({ finalizers }, failure) =>
       Effect.sync(() => {

@@ -15,7 +15,7 @@ import { familyOf, titleOf } from "../core/Step.ts"
 import * as Exits from "../journal/Exits.ts"
 import * as Format from "../journal/Format.ts"
 import { Alarm, Alarms, LazyAlarm } from "./Alarm.ts"
-import { type Dependencies as JobsDependencies, AttemptRunner } from "./AttemptRunner.ts"
+import { type Dependencies as JobsDependencies, AttemptRunner, type Owner as JobsOwner } from "./AttemptRunner.ts"
 import * as Task from "../body/Task.ts"
 import type { Write } from "./Appender.ts"
 import * as MistakeWarnings from "@dkv/shards/base/MistakeWarnings"
@@ -38,6 +38,7 @@ export interface Owner {
     done: (stored: Extract<Input, { readonly _tag: "Stored" }>["stored"]) => void
   ) => void
   readonly append: Write
+  readonly keep: JobsOwner["keep"]
   /** Called when the replay is over. */
   readonly onReplayed: (now: number) => void
   readonly markUndoing: (body: Body, failure: Exits.Json | undefined) => Effect.Effect<void>
@@ -90,6 +91,7 @@ export class Pass {
       ...host,
       elapsed,
       append: (...all) => this.awake!.owner.append(...all),
+      keep: (reference) => this.awake!.owner.keep(reference),
       checkAt: (at) => this.alarms.elapsed.set(at),
       afterNotes: (next) => this.afterNote === undefined ? next() : void this.afterNote.push(next)
     })

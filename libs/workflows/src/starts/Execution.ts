@@ -43,7 +43,7 @@ export const refuseOther = (
 /** Starts a run through its inbox. Returns the one that was there before, if any. */
 export const begin = Effect.fnUntraced(function*(parts: Parts, start: Format.Row) {
   const hasSpace = yield* hasSpaceFor(parts, start)
-  if (hasSpace && !(yield* isInHandler)) {
+  if (hasSpace && start.large === undefined && !(yield* isInHandler)) {
     if (yield* parts.start(start)) return undefined
     const found = yield* lookUp(parts, start)
     if (found !== undefined) return isOwn(found, start) ? undefined : found
@@ -63,7 +63,7 @@ export const begin = Effect.fnUntraced(function*(parts: Parts, start: Format.Row
 export const call = Effect.fnUntraced(
   function*(parts: Parts, start: Format.Row, differs: Differs, schedule: Schedule.Schedule<unknown> | undefined) {
     let replies = yield* parts.subscribe(start.envelope.requestId)
-    const isOffered = (yield* hasSpaceFor(parts, start)) && !(yield* isInHandler)
+    const isOffered = start.large === undefined && (yield* hasSpaceFor(parts, start)) && !(yield* isInHandler)
     const reply = isOffered ? yield* OfferedStart.send(parts.offer, start) : "declined"
     if (typeof reply === "object") return { exit: reply, run: start.envelope }
     let found = reply === "exists" || reply === "unknown" ? yield* lookUp(parts, start) : undefined
@@ -111,7 +111,7 @@ const awaitReply = Effect.fnUntraced(function*(
 })
 
 const hasSpaceFor = ({ reserve }: Parts, start: Format.Row): Effect.Effect<boolean> =>
-  reserve.forNewWork(2 * JSON.stringify(start).length)
+  reserve.forNewWork(2 * JSON.stringify(start).length + (start.large?.bytes ?? 0))
 
 /** The commit of a handler needs the fence of its shard, and its rank in a full store. */
 const isInHandler: Effect.Effect<boolean> = Effect.withFiber((fiber) =>

@@ -7,6 +7,7 @@
  *
  * `NextRun.ts` acts on them. A message asks the owner to do so, so a sender may crash, or be part of a transaction.
  */
+import * as Uploads from "../journal/large/Uploads.ts"
 import { Effect } from "effect"
 import * as Limits from "@dkv/shards/base/Limits"
 import * as Changes from "@dkv/shards/storage/Changes"
@@ -40,7 +41,7 @@ export const keyOf = (layout: Layout, run: Entity, startId: string): string => l
 /** Stores the request, unless its idempotency key has been used. Within a transaction, it joins that. */
 export const send = Effect.fnUntraced(
   function*(access: RunRequests.Access, start: Format.Row, options: Options) {
-    const { commits, nextId, store } = access
+    const { nextId, store } = access
     const { layout } = store
     const { address: own, requestId } = start.envelope
     const { event: carried, ifExists } = options
@@ -73,8 +74,8 @@ export const send = Effect.fnUntraced(
       if (transaction !== undefined && ifExists === "replace" && isRunning) {
         yield* RunRequests.send(access, interruptOf(nextId(), address))
       }
-      if (transaction !== undefined) return fill(transaction)
-      if (yield* commits.attempt(fill)) return
+      const large = [start.large, event.exit.large]
+      if (yield* Uploads.before(access, address, large, RunRequests.joinOrAttempt(access, fill))) return
     }
   }
 )

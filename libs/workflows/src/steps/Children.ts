@@ -249,7 +249,9 @@ const work = Effect.fnUntraced(
         continue
       }
       if (!child.isAwaited) return Task.result(Exits.success())
-      if (found?.result?._tag === "Complete" && !found.isReplaced) return Task.result(found.result.exit)
+      if (found?.result?._tag === "Complete" && !found.isReplaced) {
+        return Task.result(yield* repeated(RunRequests.unpack(access.store, address, found.result.exit)))
+      }
       if (found !== undefined && !(yield* repeated(register(access, found, parent)))) continue
       if (state.stops(step)) {
         if (found !== undefined && !isWanted(body, step.key) && !hasStarted(parent, found)) return { _tag: "Parked" }

@@ -1,4 +1,6 @@
 /** Sends an event to a run. In a body, that is a step. */
+import * as Exits from "../journal/Exits.ts"
+import * as Uploads from "../journal/large/Uploads.ts"
 import { Clock, Effect } from "effect"
 import type { ClusterError } from "effect/cluster"
 import { hash } from "node:crypto"
@@ -69,7 +71,8 @@ const deliver = Effect.fnUntraced(
   function*(parts: Parts, given: Undelivered.Event, definition: Definition): Effect.fn.Return<Later | void> {
     const [fiber, transaction] = [yield* Effect.fiber, yield* Changes.current]
     const job = transaction === undefined ? fiber.getRef(Within) ?? fiber.getRef(Around) : undefined
-    const event = { ...given, idempotencyKey: definition.idempotencyKey ?? (job && derivedKey(job, given)) }
+    const key = definition.idempotencyKey ?? (job && derivedKey(job, given))
+    const event = { ...given, exit: Exits.packed(given.exit), idempotencyKey: key }
     const { address, exit, idempotencyKey, kind, name } = event
     const step = repeaterOf(fiber)
     const refuse = (refused: EventQueue.Refused): Effect.Effect<void> => {
@@ -82,13 +85,12 @@ const deliver = Effect.fnUntraced(
         step
       })
       const fill = ({ writes }: Changes.Changes): void => void writes.set(key, value)
-      return transaction === undefined
-        ? Effect.asVoid(persistently("list an event as failed")(parts.commits.attempt(fill)))
-        : Effect.sync(() => fill(transaction))
+      const listed = Uploads.before(parts, address, [exit.large], RunRequests.joinOrAttempt(parts, fill))
+      return Effect.asVoid(persistently("list an event as failed")(listed))
     }
     if (kind === "repeated") {
       const sent = { name, exit, idempotencyKey, step }
-      return yield* store(parts, `the event "${name}"`, sent, () =>
+      return yield* store(parts, `the event "${name}"`, given, () =>
         Effect.catchIf(
           EventQueue.send(parts, address, sent),
           (error): error is EventQueue.Refused => error._tag === "Refused" && error.reason === "Ended",

@@ -11,7 +11,7 @@ import type { Hold, Workflow } from "../Views.ts"
 import { mistyped } from "@dkv/shards/base/OptionChecks"
 
 export type { Hold, Status, Step, Workflow as Run } from "../Views.ts"
-export type { Count, Details, Filter } from "./RunQueries.ts"
+export type { Count, Details, Filter, ShowOptions } from "./RunQueries.ts"
 export type { Action, Repaired } from "./RunRepairs.ts"
 
 /** An `AdminError` has the `reason` `NotFound`, `Invalid`, or `Refused` if the state of the run does not allow the action. */
@@ -29,8 +29,12 @@ export const count = (filter: RunQueries.Filter = {}): Operation<Array<RunQuerie
   Effect.andThen(checkFields(filter), Actors.use(({ store }) => RunQueries.count(store, filter)))
 
 /** A run with its steps, its waits, its parents and its children. `id` is its `idempotencyKey`, or its execution id. */
-export const show = (workflow: Named, id: string): Operation<RunQueries.Details> =>
-  Actors.use(({ store }) => RunQueries.show(store, { name: nameOf(workflow), id }))
+export const show = (
+  workflow: Named,
+  id: string,
+  options: RunQueries.ShowOptions = {}
+): Operation<RunQueries.Details> =>
+  Actors.use(({ store }) => RunQueries.show(store, { name: nameOf(workflow), id, large: options.large }))
 
 /** Stores an action for a run, such as `{ action: "restart", from: "ship" }`. It does not wait for the run. */
 export const repair = (workflow: Named, id: string, action: RunRepairs.Action): Operation<void> =>

@@ -1,4 +1,5 @@
 /** Finds and shows the runs of workflows. */
+import * as Values from "@dkv/workflows/journal/large/Values"
 import type { ClientError } from "@dkv/client"
 import { Effect } from "effect"
 import { Workflow as Definition } from "effect/workflow"
@@ -63,6 +64,8 @@ export interface Details extends Workflow {
   readonly steps: ReadonlyArray<Step>
   /** It has more than 10 000 steps, and the first ones are left out. */
   readonly hasMoreSteps: boolean
+  /** The size of the large values that are left out. Each shows as `{ $large: { bytes } }`, unless the option `large` is true. */
+  readonly largeBytes?: number
   /** It has undone steps, so it restarts only from the beginning. */
   readonly hasUndone: boolean
   /** A resume is accepted. That holds also for a run that has failed from a bug, or has a step in its backoff. */
@@ -143,57 +146,66 @@ export const count = Effect.fnUntraced(
   }
 )
 
-export const show = Effect.fnUntraced(function*(store: Store, which: Execution): Effect.fn.Return<Details, Failure> {
-  const journal = yield* load(store, which)
-  const view = RunHolds.marked(yield* RunHolds.list(store), viewOf({ ...journal, start: journal.start! }))
-  const entries = OpenSteps.entriesOf(journal)
-  const isOpen = (entry: Format.Entry): boolean => OpenSteps.has(journal, entry)
-  const events = [...journal.events.values()].filter(({ name }) => !name.startsWith(Format.clockPrefix)).map((
-    { exit, name, requestId }
-  ): Step => ({
-    kind: "deferred",
-    name,
-    startedMillis: Format.timeOf(requestId),
-    stoppedMillis: Format.timeOf(requestId),
-    ...progressOf(exit)
-  }))
-  const stop = journal.events.get(Format.control.interrupt) ?? journal.events.get(Format.control.kill)
-  const cutAt = stop === undefined ? view.stoppedMillis : Format.timeOf(stop.requestId)
-  const steps = [
-    ...entries.filter((entry) => !Format.isMemo(entry)).map((entry) => stepOf(entry, isOpen(entry), cutAt)),
-    ...events,
-    ...(yield* Layout1Sleeps.list(store, journal)).map((entry) => stepOf(entry, true))
-  ].sort((one, other) => one.startedMillis - other.startedMillis)
-  const { address } = journal.start!.envelope
-  const rounds = journal.head?.generation === undefined ? [] : yield* Rounds.read(store, address)
-  const remedy = Remedies.of(journal)
-  return {
-    ...view,
-    ...stackField(stackOf(journal, view.status)),
-    steps: steps.slice(-Limits.listMax),
-    hasMoreSteps: steps.length > Limits.listMax,
-    hasUndone: journal.hasUndone,
-    isResumable: Remedies.isResumable(journal),
-    isStopping: journal.isInterrupted && journal.result?._tag !== "Complete",
-    ...remedy !== undefined && { remedy },
-    ...journal.unread.size > 0 && {
-      unread: {
-        count: journal.unread.size,
-        first: journal.unread.all.slice(0, Limits.listDefault).map((one) => ({
-          name: one.name,
-          sentMillis: one.sentAt,
-          value: valueOf(one)
-        }))
-      }
-    },
-    ...journal.output && { streams: keptIn(journal.output) },
-    ...journal.head?.generation !== undefined && { round: roundOf(journal.head.generation, entries) },
-    ...rounds.length > 0 && { earlierRounds: rounds.map(earlierRoundOf) },
-    waits: steps.filter(({ status }) => status === "running").slice(0, Limits.listMax),
-    parents: yield* relatives(store, [Format.firstParentOf(journal.start!), ...journal.parents]),
-    children: yield* relatives(store, [...entries.filter(isOpen), ...entries].map(({ child }) => child))
+export interface ShowOptions {
+  /** Loads the values above 1 MiB too. */
+  readonly large?: boolean | undefined
+}
+
+export const show = Effect.fnUntraced(
+  function*(store: Store, which: Execution & ShowOptions): Effect.fn.Return<Details, Failure> {
+    const journal = yield* (which.large === true ? loadWhole : load)(store, which)
+    const largeBytes = largeOf(journal).reduce((sum, one) => Values.isLoaded(one) ? sum : sum + one.bytes, 0)
+    const view = RunHolds.marked(yield* RunHolds.list(store), viewOf({ ...journal, start: journal.start! }))
+    const entries = OpenSteps.entriesOf(journal)
+    const isOpen = (entry: Format.Entry): boolean => OpenSteps.has(journal, entry)
+    const events = [...journal.events.values()].filter(({ name }) => !name.startsWith(Format.clockPrefix)).map((
+      { exit, name, requestId }
+    ): Step => ({
+      kind: "deferred",
+      name,
+      startedMillis: Format.timeOf(requestId),
+      stoppedMillis: Format.timeOf(requestId),
+      ...progressOf(exit)
+    }))
+    const stop = journal.events.get(Format.control.interrupt) ?? journal.events.get(Format.control.kill)
+    const cutAt = stop === undefined ? view.stoppedMillis : Format.timeOf(stop.requestId)
+    const steps = [
+      ...entries.filter((entry) => !Format.isMemo(entry)).map((entry) => stepOf(entry, isOpen(entry), cutAt)),
+      ...events,
+      ...(yield* Layout1Sleeps.list(store, journal)).map((entry) => stepOf(entry, true))
+    ].sort((one, other) => one.startedMillis - other.startedMillis)
+    const { address } = journal.start!.envelope
+    const rounds = journal.head?.generation === undefined ? [] : yield* Rounds.read(store, address)
+    const remedy = Remedies.of(journal)
+    return {
+      ...view,
+      ...stackField(stackOf(journal, view.status)),
+      steps: steps.slice(-Limits.listMax),
+      hasMoreSteps: steps.length > Limits.listMax,
+      ...largeBytes > 0 && { largeBytes },
+      hasUndone: journal.hasUndone,
+      isResumable: Remedies.isResumable(journal),
+      isStopping: journal.isInterrupted && journal.result?._tag !== "Complete",
+      ...remedy !== undefined && { remedy },
+      ...journal.unread.size > 0 && {
+        unread: {
+          count: journal.unread.size,
+          first: journal.unread.all.slice(0, Limits.listDefault).map((one) => ({
+            name: one.name,
+            sentMillis: one.sentAt,
+            value: valueOf(one)
+          }))
+        }
+      },
+      ...journal.output && { streams: keptIn(journal.output) },
+      ...journal.head?.generation !== undefined && { round: roundOf(journal.head.generation, entries) },
+      ...rounds.length > 0 && { earlierRounds: rounds.map(earlierRoundOf) },
+      waits: steps.filter(({ status }) => status === "running").slice(0, Limits.listMax),
+      parents: yield* relatives(store, [Format.firstParentOf(journal.start!), ...journal.parents]),
+      children: yield* relatives(store, [...entries.filter(isOpen), ...entries].map(({ child }) => child))
+    }
   }
-})
+)
 
 /** A run without its steps. */
 export const get = (store: Store, which: Execution): Effect.Effect<Workflow, Failure> =>
@@ -249,6 +261,16 @@ export const load = Effect.fnUntraced(
     return journal.start === undefined ? yield* notFound(which) : journal
   }
 )
+
+/** The same with its large values. */
+export const loadWhole = (store: Store, which: Execution): Effect.Effect<Journal, Failure> =>
+  Effect.tap(
+    load(store, which),
+    (journal) => Values.load(store, journal.start!.envelope.address, largeOf(journal), journal.revision)
+  )
+
+const largeOf = ({ large, result }: Journal): Array<Values.Reference> =>
+  result?._tag === "Complete" && result.exit.large !== undefined ? [...large, result.exit.large] : large
 
 const checkIndex = Effect.fnUntraced(function*(store: Store): Effect.fn.Return<void, Failure> {
   if (!(yield* RunIndex.isComplete(store))) return yield* AdminError.of("Refused", RunIndex.incompleteMessage(store))

@@ -1,4 +1,6 @@
 /** What an operator does with a run. Each action is stored, and the owner of the run carries it out. None waits for that. */
+import * as Sweep from "@dkv/workflows/journal/large/Sweep"
+import * as Values from "@dkv/workflows/journal/large/Values"
 import { Transaction } from "@dkv/client"
 import { Clock, Effect, Schedule } from "effect"
 import { Snowflake } from "effect/cluster"
@@ -233,13 +235,8 @@ const apply = Effect.fnUntraced(
         ))
       }
       case "signal": {
-        const bytesMax = Limits.recordBytesMax - 2 * Limits.messageOverheadBytes
-        if (Buffer.byteLength(JSON.stringify(action) + action.event) > bytesMax) {
-          return yield* AdminError.of(
-            "Invalid",
-            `an event may have ${bytesMax} bytes: store the data elsewhere, and send its name`
-          )
-        }
+        const excess = Values.excessOf(Buffer.byteLength(JSON.stringify(action.value ?? null)), "the event", "send")
+        if (excess !== undefined) return yield* AdminError.of("Invalid", excess)
         return (yield* send(action.event, action.value, action.idempotencyKey))
           ? undefined
           : yield* refused(
@@ -388,6 +385,7 @@ const removeRun = Effect.fnUntraced(function*(store: Store, { replied, replyId, 
       newer: Transaction.remove(store.layout.ended(Format.nameOf(address), Format.timeOf(replyId!), requestId))
     }
   })
+  yield* Sweep.sweep(store, address)
 })
 
 const refused = ({ id, key = id, name }: Execution & { readonly key?: string }, why: string): AdminError =>

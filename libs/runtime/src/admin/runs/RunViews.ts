@@ -1,4 +1,5 @@
 /** Turns the records of a run into what an operator sees. */
+import * as Values from "@dkv/workflows/journal/large/Values"
 import * as Exits from "@dkv/workflows/journal/Exits"
 import * as Failing from "@dkv/workflows/journal/Failing"
 import * as Format from "@dkv/workflows/journal/Format"
@@ -27,7 +28,7 @@ export const viewOf = (
     name: Format.nameOf(address),
     id: address.entityId,
     ...start.ownKey !== undefined && { key: start.ownKey },
-    payload: Format.payloadOf(start),
+    payload: standIn(start.large) ?? Format.payloadOf(start),
     ...Object.keys(labels).length > 0 && { labels },
     ...waitsFor !== undefined && { waitsFor },
     ...failing && { failing: { step: failing.name, attempts: failing.attempts, error: failing.error } },
@@ -105,9 +106,15 @@ export const roundOf = (
   return { number: generation + 1, ...steps.length > 0 && { startedMillis } }
 }
 
-export const valueOf = ({ exit }: Format.Queued): unknown => exit._tag === "Success" ? exit.value : errorOf(exit.cause)
+export const valueOf = ({ exit }: Format.Queued): unknown => exit._tag === "Success" ? shown(exit) : errorOf(exit.cause)
 
 export const progressOf = (exit: Exit): Progress =>
   exit._tag === "Success"
-    ? { status: "completed", result: exit.value }
+    ? { status: "completed", result: shown(exit) }
     : { status: "failed", error: errorOf(exit.cause) }
+
+const shown = (exit: Exits.Success): unknown => standIn(exit.large) ?? Exits.valueOf(exit)
+
+/** A large value that was not asked for shows only its size. */
+const standIn = (large: Values.Reference | undefined): object | undefined =>
+  large === undefined || Values.isLoaded(large) ? undefined : { $large: { bytes: large.bytes } }

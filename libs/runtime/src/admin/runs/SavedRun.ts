@@ -2,6 +2,9 @@
  * A run with its journal, as one JSON file (`docs/internals/actor-formats.md`). An operator saves it, and a test replays it. The file has no
  * checksum, so that its owner can remove personal data from it.
  */
+import * as Exits from "@dkv/workflows/journal/Exits"
+import * as Values from "@dkv/workflows/journal/large/Values"
+import * as Inline from "@dkv/workflows/journal/large/Inline"
 import type { Client } from "@dkv/client"
 import { Clock, Effect, Predicate, Result, Schema, Stream } from "effect"
 import * as Limits from "@dkv/shards/base/Limits"
@@ -52,13 +55,14 @@ export const save = (store: Store, which: RunQueries.Execution): Effect.Effect<S
   ConsistentReads.read(
     store,
     Effect.fnUntraced(function*() {
-      const journal = yield* RunQueries.load(store, which)
+      const journal = yield* RunQueries.loadWhole(store, which)
       const { head, replyId, result, revision } = journal
       const { envelope: { address }, ownKey } = journal.start!
       const stored = store.client.stream({ prefix: store.layout.requests(address), revision })
       const rows = yield* Stream.runCollect(
         Stream.filter(Stream.map(stored, rowOf), ({ entries, entry }) => !entry && !entries)
       )
+      yield* Values.load(store, address, rows.flatMap((row) => Inline.largeOf(row) ?? []), revision)
       const children = yield* SavedRunKeys.ofChildren(store, journal.inOrder)
       const savedMillis = yield* Clock.currentTimeMillis
       const saved: SavedRun = {
@@ -70,9 +74,9 @@ export const save = (store: Store, which: RunQueries.Execution): Effect.Effect<S
         savedMillis,
         stoppedMillis: replyId === undefined ? savedMillis : Format.timeOf(replyId),
         revision,
-        ...result && { result },
-        steps: journal.inOrder,
-        rows: rows.filter(({ round }) => round === undefined),
+        ...result && { result: result._tag === "Complete" ? Inline.inEvent(result, Exits.unpacked) : result },
+        steps: journal.inOrder.map((entry) => Inline.inEntry(entry, Exits.unpacked)),
+        rows: rows.filter(({ round }) => round === undefined).map(Inline.unpacked),
         earlierRounds: rows.flatMap(({ round }) => round === undefined ? [] : roundOf(round))
           .sort((one, other) => other.number - one.number),
         ...children.length > 0 && { children }

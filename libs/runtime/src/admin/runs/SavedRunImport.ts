@@ -2,6 +2,8 @@
  * Imports a saved run into the store of a test, with a restart that lets it go on. What ties the run to its old store is left out: its
  * parents, its streams, its places in limits, and the commands of operators. So is its undoing, because the test has done no step yet.
  */
+import * as Uploads from "@dkv/workflows/journal/large/Uploads"
+import * as Inline from "@dkv/workflows/journal/large/Inline"
 import { Clock, Context, Effect } from "effect"
 import { ClusterSchema, EntityId } from "effect/cluster"
 import type { Parts } from "../../actors/ActorsService.ts"
@@ -36,7 +38,9 @@ export const restore = Effect.fnUntraced(
     if ((yield* Effect.orDie(RunRequests.find(store, address))) !== undefined) {
       return yield* new ActorsError({ message: `this test has ${title} already: load it into a new app` })
     }
-    const entries = before.inOrder.filter(isKept)
+    const entries = before.inOrder.filter(isKept).map((entry) => Inline.inEntry(entry, Exits.packed))
+    const unread = before.unread.all.map((event) => Inline.inEvent(event, Exits.packed))
+    const copied = saved.rows.filter(isCopied).map((row) => Inline.inRow(row, Exits.packed))
     const restart: Format.Restart = {
       from: from === undefined ? Format.afterAllSteps : yield* keyOfStep(entries, from, title)
     }
@@ -56,8 +60,8 @@ export const restore = Effect.fnUntraced(
       ...entries.map((entry) => (changes: Changes) =>
         rows.putRow(changes, { ...resumed(entry, lateMillis), ...entry.taken && { taken: older(entry.taken) } })
       ),
-      ...before.unread.all.map((event) => (changes: Changes) => rows.putUnread(changes, older(event))),
-      ...saved.rows.filter(isCopied).map(putRow),
+      ...unread.map((event) => (changes: Changes) => rows.putUnread(changes, older(event))),
+      ...copied.map(putRow),
       putRow(Format.row(sender.nextId(), address, "deferred", name, { name, exit: Exits.success(restart) })),
       (changes: Changes) => {
         const { generation, labels, repeated } = before.head ?? {}
@@ -65,15 +69,20 @@ export const restore = Effect.fnUntraced(
         if (labels !== undefined) rows.label(changes, Labels.own(labels.values, {}), labels.position !== undefined)
       }
     ]
-    yield* Effect.orDie(Effect.forEach(fills, commits.attempt, { concurrency: Limits.readsMax, discard: true }))
+    const large = [
+      ...entries.flatMap(Format.largeOf),
+      ...unread.map(({ exit }) => exit.large),
+      ...copied.map(Inline.largeOf)
+    ]
+    const filled = Effect.forEach(fills, commits.attempt, { concurrency: Limits.readsMax, discard: true })
+    yield* Effect.orDie(Uploads.before({ commits, store }, address, large, filled))
     // The owner finds the run by its start, so that comes last.
     yield* Effect.orDie(RunRequests.start({ store, commits, nextId: sender.nextId }, start))
   }
 )
 
 const startAt = (address: Address, start: Format.Row): Format.Row => ({
-  ...start,
-  envelope: { ...start.envelope, address, payload: Format.payloadOf(start) },
+  ...Format.withPayload({ ...start, envelope: { ...start.envelope, address, payload: {} } }, Format.payloadOf(start)),
   heldKeys: undefined,
   secretRevision: undefined,
   isFirstKey: undefined,

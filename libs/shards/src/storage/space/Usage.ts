@@ -29,11 +29,13 @@ export const byType = Effect.fnUntraced(function*(store: Store): Effect.fn.Retur
     const samples = yield* Effect.forEach(ranges, (range) => sample(store, `${range}${part}/`, isWorkflow), together)
     const bytes = Num.sumAll(samples.map(({ kvs, scale }) => scale * bytesOf(kvs)))
     const marks = samples[1]!
+    const parts = isWorkflow ? yield* store.client.count({ prefix: `${layout.allParts}${part}/` }) : 0
     return isWorkflow
       ? {
         kind: "workflow",
         name: type.slice(workflowTypes.length),
-        bytes: bytes + (yield* besideRuns(store, samples[0]!)) + marks.scale * marks.kvs.length * listedMarkBytes
+        bytes: bytes + parts * Limits.partBytes + (yield* besideRuns(store, samples[0]!)) +
+          marks.scale * marks.kvs.length * listedMarkBytes
       }
       : { kind: "actor", name: type, bytes }
   })

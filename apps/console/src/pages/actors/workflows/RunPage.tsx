@@ -26,7 +26,7 @@ import {
   Title
 } from "./Runs.tsx"
 import { Rounds } from "./Rounds.tsx"
-import { Save } from "./Save.tsx"
+import { LargeValues, Save } from "./Save.tsx"
 import { Due, StepName, Timeline } from "./Timeline.tsx"
 
 export const RunPage = (props: ViewProps): JSX.Element => {
@@ -58,6 +58,7 @@ export const RunPage = (props: ViewProps): JSX.Element => {
             )}
             {run.failing && <Failing run={run} {...run.failing} />}
             {run.error === undefined && <Waits {...props} run={run} />}
+            {run.largeBytes !== undefined && <LargeValues {...props} run={run} />}
             <Facts
               facts={{
                 Started: <Moment millis={run.startedMillis} />,

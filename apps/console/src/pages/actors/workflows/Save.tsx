@@ -1,13 +1,14 @@
-/** Downloads a run with its journal, for a test that replays it. */
+/** Downloads a run: with its journal, for a test that replays it, or with its large values. */
 import type { JSX } from "preact"
 import * as Rest from "../../../api/Rest.ts"
 import * as Limits from "../../../Limits.ts"
+import * as Format from "../../../text/Format.ts"
 import { Action } from "../../../ui/Action.tsx"
 import { Code } from "../../../ui/Value.tsx"
 import type { RunProps } from "./Repairs.tsx"
 
 export const Save = ({ prefix, run: { id, key = id, name } }: RunProps): JSX.Element => {
-  const file = `${`${name}-${key}`.replace(/[^\w-]+/g, "_").slice(0, Limits.fileNameLengthMax)}.json`
+  const file = `${fileNameOf(name, key)}.json`
   const save = async (): Promise<void> => {
     const saved = await Rest.get("actors/saved-run", { prefix, name, id }, { millis: Limits.longRequestMillis })
     download(file, `${JSON.stringify(saved)}\n`)
@@ -22,6 +23,26 @@ export const Save = ({ prefix, run: { id, key = id, name } }: RunProps): JSX.Ele
     </Action>
   )
 }
+
+/** The page reads its run again and again, so it leaves these out. */
+export const LargeValues = ({ prefix, run: { id, key = id, largeBytes = 0, name } }: RunProps): JSX.Element => {
+  const load = async (): Promise<void> => {
+    const query = { prefix, name, id, large: "true" }
+    const run = await Rest.get("actors/workflow", query, { millis: Limits.longRequestMillis })
+    download(`${fileNameOf(name, key)}-values.json`, `${JSON.stringify(run)}\n`)
+  }
+  return (
+    <div class="notice accent heading">
+      <p>This page leaves out the values above 1 MiB. They have {Format.size(largeBytes)}.</p>
+      <Action label="Download" title="Download this run with its large values" run={load}>
+        <p>The file has the payload, the results and the events of the run, as JSON.</p>
+      </Action>
+    </div>
+  )
+}
+
+const fileNameOf = (name: string, key: string): string =>
+  `${name}-${key}`.replace(/[^\w-]+/g, "_").slice(0, Limits.fileNameLengthMax)
 
 /** A plain link to the route would lack the token of this tab. */
 const download = (file: string, text: string): void => {

@@ -48,6 +48,10 @@ const keys: {
   secrets: ["secret/"],
   holds: ["hold/"],
   holdOfAll: ["hold/all"],
+  allLarge: ["large/"],
+  allParts: ["part/"],
+  large: [`large/${both}/hash`, entity, "hash"],
+  parts: [`part/${both}/hash/`, entity, "hash"],
 
   shard: ["shard/default:7/", "default:7"],
   inbox: ["shard/default:7/inbox/", "default:7"],
