@@ -18,8 +18,9 @@ const three = { ...one, count: 3 } as const
 
 const post = ({ endpoints }: Turn, route: string, body?: object) => Http.post(Operations.urlOf(endpoints, route), body)
 
-/** The keys of all messages and timers. */
-const pending = ({ client }: Turn): Promise<number> => client.count({ prefix: "actors/shard/" })
+/** The keys of all messages and timers. A member that has just restarted may still open a large store. */
+const pending = ({ client }: Turn): Promise<number> =>
+  client.count({ prefix: "actors/shard/", timeout: Limits.actorStartMillis })
 
 const sleep = (sleeper: typeof Wide.Sleeper | typeof Wide.EffectSleeper): Measure =>
   atOnce(async ({ app, size }, dueAt) => {
