@@ -29,6 +29,7 @@ import * as Runtime from "./start/Runtime.ts"
 
 export type { CallerOptions, DurableOptions, Options }
 export { as, caller } from "./actors/CallerIdentity.ts"
+export { onTrouble, type Trouble } from "./actors/host/TroubleHook.ts"
 export { checkStored, type Problem } from "./actors/StoredCheck.ts"
 export type { Authorize } from "./http/Authorization.ts"
 export { expose, type Exposed } from "./http/Exposing.ts"

@@ -359,6 +359,27 @@ export const planted: ReadonlyArray<Planted> = [
     replace: "if (key !== \"\") continue"
   },
   {
+    name: "sweep a large value that has a pin",
+    breaks: [rules.swept, rules.whole, hangs],
+    file: "libs/workflows/src/journal/large/Sweep.ts",
+    find: "!pinned.has(key) && !holders.has(key)",
+    replace: "!holders.has(key)"
+  },
+  {
+    name: "sweep no large value",
+    breaks: [rules.swept],
+    file: "libs/runtime/src/retention/Retention.ts",
+    find: "      sweepValues(store, new Map()),\n",
+    replace: ""
+  },
+  {
+    name: "drop a report whose hook has failed",
+    breaks: [rules.reported],
+    file: "libs/runtime/src/actors/host/TroubleHook.ts",
+    find: "if (Exit.isSuccess(exit)) return",
+    replace: "if (failures === 0) return"
+  },
+  {
     name: "take over beside an older runner",
     breaks: [rules.older],
     file: "libs/runtime/src/takeover/Decision.ts",

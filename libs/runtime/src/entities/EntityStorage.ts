@@ -1,4 +1,5 @@
 /** Effect's `MessageStorage`, put together from its parts. */
+import type { Sender } from "@dkv/shards/delivery/outbox/Sender"
 import { Effect, Option, Stream } from "effect"
 import { MessageStorage, Snowflake } from "effect/cluster"
 import type { Inbox } from "@dkv/shards/delivery/inbox/Inbox"
@@ -15,11 +16,12 @@ import * as StoredRequests from "@dkv/shards/storage/StoredRequests"
 export const make = Effect.fnUntraced(function*(
   store: Store,
   commits: Commits,
-  inbox: Inbox
+  inbox: Inbox,
+  sender: Sender
 ): Effect.fn.Return<MessageStorage.MessageStorage["Service"], never, Snowflake.Generator> {
   const storage = yield* MessageStorage.makeEncoded({
     ...inbox.claims,
-    ...ReplyWriter.make(store, commits, inbox),
+    ...ReplyWriter.make(store, commits, inbox, sender),
     saveEnvelope: RequestWriter.make(store, commits),
     repliesFor: (ids) => orPersistenceError(StoredRequests.unacknowledged(store, ids)),
     repliesForUnfiltered: (ids) =>

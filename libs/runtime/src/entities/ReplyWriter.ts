@@ -1,4 +1,7 @@
 /** Saves the replies of an owner, alone or in the transaction of their handler. */
+import { decodeDefect } from "@dkv/shards/storage/encoding/Codecs"
+import type { Sender } from "@dkv/shards/delivery/outbox/Sender"
+import * as MessageTroubles from "../actors/host/MessageTroubles.ts"
 import { Effect, Option } from "effect"
 import type { MessageStorage, Reply } from "effect/cluster"
 import * as SqlError from "effect/sql/SqlError"
@@ -15,7 +18,8 @@ import * as FinalReplies from "../retention/FinalReplies.ts"
 export const make = (
   { client, layout }: Store,
   commits: Commits,
-  { arrived, mailboxes }: Inbox
+  { arrived, mailboxes }: Inbox,
+  sender: Sender
 ): Pick<MessageStorage.Encoded, "saveReply" | "withTransaction"> => {
   /** Effect interrupts the commit of a chunk when it restarts its entity, and goes on after that chunk. So the next reply has it too. */
   const attempted = new WeakMap<InboxEntry, InboxEntry["chunks"]>()
@@ -34,6 +38,11 @@ export const make = (
       changes.onCommit.push(() => entry.chunks = replies)
     } else {
       FinalReplies.write(layout, changes, entry.record, reply, earlier)
+      const died = reply.exit._tag === "Failure" ? reply.exit.cause.find((one) => one._tag === "Die") : undefined
+      if (died !== undefined) {
+        const stop = { name: entry.record.envelope.tag, error: decodeDefect(died.defect ?? null), isDeclared: false }
+        MessageTroubles.report(sender, changes, entry.record, { ...stop, status: "failed" })
+      }
       changes.onCommit.push(() => mailboxes.finish(entry))
     }
     return changes.writes.get(key)!.length

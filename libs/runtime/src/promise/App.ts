@@ -31,6 +31,7 @@ import * as DerivedKeys from "../actors/DerivedKeys.ts"
 import * as Logging from "./Logging.ts"
 import * as HotReload from "./HotReload.ts"
 import * as DefinitionLists from "./checks/DefinitionLists.ts"
+import * as Trouble from "./Trouble.ts"
 import * as RenamedActors from "./checks/RenamedActors.ts"
 
 type Exposed =
@@ -59,6 +60,8 @@ export interface Program {
   readonly expose?: ReadonlyArray<Exposed> | undefined
   /** Actors and workflows that are written with Effect. */
   readonly layer?: Layer.Layer<never, unknown, Services> | undefined
+  /** Gets each run that fails, pauses or is blocked, and each message that fails. It gets each at least once. */
+  readonly onTrouble?: Trouble.OnTrouble | undefined
 }
 
 type Named = string | Caller.Either<Workflow.Any>
@@ -116,7 +119,8 @@ export interface App extends Calls, AsyncDisposable {
   readonly close: () => Promise<void>
 }
 
-export const check = ({ actors = [], expose = [], workflows = [] }: Program): void => {
+export const check = ({ actors = [], expose = [], onTrouble, workflows = [] }: Program): void => {
+  Trouble.check(onTrouble)
   DefinitionLists.check("actors", actors, "layer")
   DefinitionLists.check("workflows", workflows, "layer")
   for (const list of [actors, workflows]) if (Array.isArray(list)) list.forEach(Copies.check)
@@ -130,7 +134,10 @@ export const layerOf = (program: Program): Layer.Layer<never, never, Services> =
     Exposing.expose(expose.map(exposedOf)),
     Layer.provide(
       Layer.mergeAll(Layer.orDie(layer), ...[...actors, ...workflows].map(({ layer }) => layer)),
-      Layer.effectDiscard(RenamedActors.check([...actors].map(({ effect }) => effect)))
+      [
+        Layer.effectDiscard(RenamedActors.check([...actors].map(({ effect }) => effect))),
+        Trouble.layerOf(program.onTrouble)
+      ]
     )
   )
 }

@@ -125,7 +125,7 @@ export const makeStores = Effect.fnUntraced(
       inbox,
       runners,
       takeover,
-      messages: yield* EntityStorage.make(store, commits, inbox)
+      messages: yield* EntityStorage.make(store, commits, inbox, sender)
     }
   }
 )

@@ -388,6 +388,12 @@ export const stepMillis: number = 10 * 60_000
 export const stepRetryMillis: number = 24 * 3_600_000
 export const stepPauseMillisMax = 60_000
 
+/** The hook for trouble: its calls at a time for each shard, and the time for one. A report is repeated for a day, and is then a failed message. */
+export const troubleActors = 4
+export const troubleMillis = 30_000
+export const troublePauseMillisMax = 3_600_000
+export const troubleRetryMillis: number = 24 * 3_600_000
+
 /** A run that stops looks at so many of the runs that wait for it, to find out whether its child is among them. */
 export const ancestorsMax = 1000
 

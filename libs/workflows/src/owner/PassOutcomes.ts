@@ -1,4 +1,5 @@
 /** Stores, logs and counts how a pass has ended. */
+import * as RunTroubles from "./RunTroubles.ts"
 import type { LargeValues } from "./LargeValues.ts"
 import { Cause, Clock, Effect, ErrorReporter, Exit } from "effect"
 import * as Limits from "@dkv/shards/base/Limits"
@@ -53,6 +54,7 @@ export const finish = Effect.fnUntraced(function*(run: Loaded, schemas: Exits.Sc
   yield* writer.commit((changes) => {
     if (rows.finishShort(changes, exit)) return
     rows.setStatus(changes, { status, since, undoing, waits: undefined }, { _tag: "Complete", exit })
+    if (exit._tag === "Failure") RunTroubles.reportFailure(run, changes, given, exit.cause, since)
     const hasParents = Format.firstParentOf(journal.start!) !== undefined || journal.parents.length > 0
     folded = rows.finish(changes, hasParents, isOfLayout1(run))
     // The condition on the start covers these deletes.
@@ -139,6 +141,7 @@ export const suspend = Effect.fnUntraced(
         { ...head, status: pause.status, reason, unreached: pause.unreached, ...pause.isBreach && { breachedAt } },
         { _tag: "Suspended", cause, failed: true }
       )
+      RunTroubles.report(run, changes, { status: "paused", error: reason, stack, sinceMillis: head.since })
     })
     shared.counts.paused++
     yield* notify(journal.start!, `is ${pause.status}: ${reason}`)
@@ -155,7 +158,10 @@ export const block = Effect.fnUntraced(function*(run: Loaded, why: string, stack
   if (isNew) {
     const since = head?.status === "blocked" ? head.since! : yield* Clock.currentTimeMillis
     yield* releaseTickets(run)
-    yield* writer.commit((changes) => rows.setStatus(changes, { status: "blocked", since, reason, stack }))
+    yield* writer.commit((changes) => {
+      rows.setStatus(changes, { status: "blocked", since, reason, stack })
+      RunTroubles.report(run, changes, { status: "blocked", error: reason, stack, sinceMillis: since })
+    })
   }
   yield* reportBlocked(run.journal, reason, isNew, stack)
 })

@@ -10,11 +10,13 @@ import * as Protocol from "../Protocol.ts"
 import * as AsyncPurchases from "./AsyncPurchases.ts"
 import { Bank } from "./Bank.ts"
 import { Bookings } from "./Bookings.ts"
+import * as Dossiers from "./Dossiers.ts"
 import { Errands } from "./Errands.ts"
 import { type Faults, Handovers } from "./Handovers.ts"
 import * as LateCommits from "./LateCommits.ts"
 import { Ledger, rules } from "./Ledger.ts"
 import * as Load from "./Load.ts"
+import * as Mishaps from "./Mishaps.ts"
 import * as Operator from "./Operator.ts"
 import * as Program from "./Program.ts"
 import { Purchases } from "./Purchases.ts"
@@ -178,7 +180,12 @@ const withErrands: typeof run = Effect.fnUntraced(function*(seed, trace) {
     const owners = handovers = new Handovers(own, worst)
     const errands = new Errands(own)
     const bookings = new Bookings(own)
-    const actors = ShortRuns.layer(errands, bookings)
+    const dossiers = new Dossiers.Dossiers(own)
+    const mishaps = new Mishaps.Mishaps(own)
+    const actors = Layer.provide(
+      Layer.mergeAll(ShortRuns.layer(errands, bookings), Dossiers.layer(dossiers), Mishaps.layer),
+      Mishaps.hook(mishaps)
+    )
     const olderActors = older?.release(older.module.layer(errands, bookings), runner)
     let count = 0
     return {
@@ -186,17 +193,20 @@ const withErrands: typeof run = Effect.fnUntraced(function*(seed, trace) {
         ? { actors: olderActors, next: actors }
         : { actors, next: isDeployed ? actors : undefined },
       setup: owners.start,
-      load: () =>
-        ++count % 5 === 0
-          ? bookings.step(`booking${count}`)
-          : hasLateCommits && count % 3 === 0
-          ? errands.stroll(`stroll${count}`)
-          : errands.step(`errand${count}`),
+      load: () => {
+        if (++count % 5 === 0) return bookings.step(`booking${count}`)
+        // The older release has neither of them.
+        if (!hasOlderRunner && count % 11 === 0) return dossiers.step(`dossier${count}`)
+        if (!hasOlderRunner && count % 7 === 0) return mishaps.step(`mishap${count}`)
+        return hasLateCommits && count % 3 === 0 ? errands.stroll(`stroll${count}`) : errands.step(`errand${count}`)
+      },
       always: Effect.sync(() => own.checkNotes()),
       eventually: Effect.gen(function*() {
         own.checkNotes()
         yield* Remains.isEmpty(own, "drained", "shard")
         yield* bookings.check
+        yield* dossiers.check
+        mishaps.check()
         yield* Remains.areListed(own)
         yield* Remains.isEmpty(own, "slots", "journal")
         own.checkNotes()

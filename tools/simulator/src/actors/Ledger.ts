@@ -27,7 +27,9 @@ export const rules = {
   slots: "no key stays in the shared journal",
   listed: "a workflow is listed once",
   purged: "a purge leaves nothing in a shared key",
-
+  whole: "a large value arrives whole",
+  swept: "a run has the parts of its large values, and no others",
+  reported: "the hook for trouble gets each failed run, with one key",
   tickets: "a finished workflow has no place in a limit",
   drained: "no message stays in an inbox",
   removed: "finished work is removed"

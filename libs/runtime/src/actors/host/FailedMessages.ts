@@ -1,4 +1,5 @@
 /** Lists a sent message as failed. It stays in that list until an operator retries or discards it. */
+import * as MessageTroubles from "./MessageTroubles.ts"
 import { Effect, Option } from "effect"
 import type { Reply } from "effect/cluster"
 import * as Limits from "@dkv/shards/base/Limits"
@@ -19,7 +20,13 @@ export const listIsFull: string =
 
 /** Adds that to a commit. If the list is full, the message is blocked, and so holds its inbox. */
 export const add = Effect.fnUntraced(
-  function*(sender: Sender, changes: Changes, job: Sent, defect: unknown): Effect.fn.Return<void, Blocked> {
+  function*(
+    sender: Sender,
+    changes: Changes,
+    job: Sent,
+    defect: unknown,
+    isDeclared: boolean
+  ): Effect.fn.Return<void, Blocked> {
     const { client, layout } = sender.store
     const { entry: { created, key, record }, message, verdict } = job
     const { address, requestId } = record.envelope
@@ -48,6 +55,11 @@ export const add = Effect.fnUntraced(
     // A timer has gone on without this message, so a retry must not take it for a replaced one.
     const payload = { ...message, timer: undefined, hasFailed: true }
     FinalReplies.fail(layout, changes, { ...record, envelope: { ...record.envelope, payload } }, reply)
+    // An operator knows of a message that is cancelled, and the first failed tick stands for the later ones.
+    if (earlierTicks === 0 && verdict?.isCancelled !== true) {
+      const stop = { status: "failed", name: message.name, error: defect, isDeclared } as const
+      MessageTroubles.report(sender, changes, record, stop)
+    }
     if (earlierTicks === 0) return
     const listed = Records.decode<Records.Finished>({ value: changes.writes.get(listing)! })
     changes.writes.set(listing, Records.encode({ ...listed, ticks: earlierTicks + 1 } satisfies Records.Finished))

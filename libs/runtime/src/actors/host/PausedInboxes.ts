@@ -2,6 +2,8 @@
  * A sent message whose attempts are used up _pauses_ its inbox, so that no later message overtakes it. The pause is a field of the
  * stored message. So it outlasts the runner, and an operator ends it by a write (`admin/PausedMessages.ts`).
  */
+import type { Sender } from "@dkv/shards/delivery/outbox/Sender"
+import * as MessageTroubles from "./MessageTroubles.ts"
 import { Cause, Clock, Effect } from "effect"
 import { reasonOf } from "@dkv/shards/base/errors/Causes"
 import * as Limits from "@dkv/shards/base/Limits"
@@ -16,6 +18,7 @@ import type { Sent } from "./Job.ts"
 
 export interface Surroundings {
   readonly commits: Commits
+  readonly sender: Sender
   readonly mailboxes: Mailboxes
   readonly now: () => number
 }
@@ -34,7 +37,7 @@ export const isResumed = ({ entry, stall }: Sent): boolean =>
 
 /** Stores the pause of a message. If that commit fails, the message keeps its verdict for another try. */
 export const store = Effect.fnUntraced(
-  function*({ commits, mailboxes, now }: Surroundings, job: Sent, defect: unknown) {
+  function*({ commits, mailboxes, now, sender }: Surroundings, job: Sent, defect: unknown) {
     const { entry } = job
     const { bytes, chunks, created, key, mailbox } = entry
     const paused = { reason: reasonOf(Cause.die(defect)), sinceMillis: yield* Clock.currentTimeMillis }
@@ -42,6 +45,12 @@ export const store = Effect.fnUntraced(
     const changes = new Changes()
     changes.expected.set(key, entry.modified)
     changes.writes.set(key, Records.encode(record))
+    MessageTroubles.report(sender, changes, record, {
+      status: "paused",
+      name: job.message.name,
+      error: defect,
+      isDeclared: false
+    })
     changes.onCommit.push((modified) => {
       job.stall = { status: "paused", reason: paused.reason, since: now() }
       job.leave?.(true)

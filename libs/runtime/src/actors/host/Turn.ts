@@ -79,8 +79,8 @@ const collect = Effect.fnUntraced(function*(setting: Setting, job: Job): Effect.
     if (job._tag === "Sent") finish(sender, changes, job, answer)
     return turnOf(job, changes, answer, keep)
   }
-  const fail = (sent: Sent, defect: unknown): Effect.Effect<Turn, Blocked> =>
-    Effect.map(FailedMessages.add(sender, changes, sent, defect), () => turnOf(sent, changes, ""))
+  const fail = (sent: Sent, defect: unknown, isDeclared = false): Effect.Effect<Turn, Blocked> =>
+    Effect.map(FailedMessages.add(sender, changes, sent, defect, isDeclared), () => turnOf(sent, changes, ""))
   if (job._tag === "Sent") {
     if (job.message.timer !== undefined && !(yield* NamedTimers.fire(sender, changes, job.entry.record, job.message))) {
       return end("")
@@ -112,7 +112,7 @@ const collect = Effect.fnUntraced(function*(setting: Setting, job: Job): Effect.
   if (hasResult) yield* KeyedResults.write(sender, changes, job, found, answer)
   if (job._tag === "Sent" && outcome.isError === true && job.message.isAwaited !== true) {
     const line = `${titleOf(address, job.message)} has failed, and is set aside:`
-    return yield* Effect.tap(fail(job, error), Effect.logWarning(line, outcome.output))
+    return yield* Effect.tap(fail(job, error, true), Effect.logWarning(line, outcome.output))
   }
   const turn = end(answer, keep)
   const excess = Changes.excessOf({ parts: turn.parts - partsOfGroupCommit + 1, bytes: turn.bytes })

@@ -1,4 +1,5 @@
 /** Writes messages for actors. */
+import type { Reports } from "./Troubles.ts"
 import type { Snowflake } from "effect/cluster"
 import { type Message, tag, type Trace } from "../../storage/encoding/Message.ts"
 import * as Limits from "../../base/Limits.ts"
@@ -22,6 +23,7 @@ export interface Sender {
   readonly session: Session
   readonly owners: ShardOwners
   readonly reserve: Reserve
+  readonly troubles: Reports
   readonly nextId: () => string
   /** Adds a message to a commit. Throws if it is too large. */
   readonly write: (
@@ -55,5 +57,5 @@ export const make = (
     if (isSingle === undefined) writes.set(layout.request(name), value)
     return { requestId: name.requestId, key }
   }
-  return { store, session, owners, reserve, nextId, write }
+  return { store, session, owners, reserve, troubles: { hasHook: false, count: 0 }, nextId, write }
 }

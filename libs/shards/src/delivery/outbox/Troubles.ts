@@ -1,0 +1,68 @@
+/**
+ * Reports a run or a message that needs attention. The report is a message for an actor of dkv, and commits with the change that it
+ * is about. So the hook of the program gets it at least once (`runtime/actors/host/TroubleHook.ts`).
+ */
+import * as Limits from "../../base/Limits.ts"
+import type { Changes } from "../../storage/Changes.ts"
+import type { Address } from "../../storage/Layout.ts"
+import type { Sender } from "./Sender.ts"
+
+export const type = "dkv/Trouble"
+
+/** A run or a message that has stopped. */
+export interface Trouble {
+  /** It is the same in each repeat of this report. Use it as the idempotency key of a ticket. */
+  readonly key: string
+  readonly kind: "run" | "message"
+  /** A message is never `blocked`. One that is `paused` holds the inbox of its actor. */
+  readonly status: "failed" | "paused" | "blocked"
+  /** That of the workflow, or of the actor. */
+  readonly name: string
+  /** The key of the run, or the id of the actor. */
+  readonly id: string
+  /** The id of a message, as `dkvctl actors retry` takes it. */
+  readonly message?: string
+  /** One line for a person, such as `the workflow Order "17" is paused`. */
+  readonly title: string
+  readonly error: string
+  /** Where the program has thrown. An error that dkv has made has none. */
+  readonly stack?: string
+  /** The program has failed on purpose, with a `Failure` or a declared error. */
+  readonly isDeclared: boolean
+  /** In milliseconds since 1970. */
+  readonly sinceMillis: number
+}
+
+/** The payload of its message. */
+export interface Report {
+  readonly trouble: Trouble
+  /** The calls of the hook that have failed. */
+  readonly failures: number
+}
+
+/** The reports of one process. Mutable. */
+export interface Reports {
+  hasHook: boolean
+  count: number
+}
+
+/** Adds a report to a commit. It lies in the shard of its subject, so the same runner usually takes it. */
+export const report = (
+  sender: Sender,
+  changes: Changes,
+  { entityType, shardId }: Address,
+  { stack, ...fields }: Omit<Trouble, "stack"> & { readonly stack: string | undefined }
+): void => {
+  if (!sender.troubles.hasHook || entityType === type) return
+  const trouble: Trouble = {
+    ...fields,
+    error: fields.error.slice(0, Limits.reasonLengthMax),
+    ...stack !== undefined && { stack }
+  }
+  // A hook that hangs must not take the places of other actors. So a few actors of each shard share all reports.
+  const entityId = `${shardId.group}:${shardId.id}/${sender.troubles.count++ % Limits.troubleActors}`
+  send(sender, changes, { shardId, entityType: type, entityId }, { trouble, failures: 0 })
+}
+
+export const send = (sender: Sender, changes: Changes, address: Address, input: Report, deliverAt?: number): void =>
+  void sender.write(changes, { address, message: { name: "report", input }, deliverAt })
