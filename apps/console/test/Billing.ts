@@ -43,6 +43,8 @@ const Chat = workflow("Chat", {
   }
 })
 
+export const Export = workflow("Export", { key, run: (run) => run.step("render", () => "x".repeat(2_000_000)) })
+
 const Ledger = actor("Ledger", {
   initial: 0,
   attempts: 1,
@@ -55,7 +57,7 @@ export const open = (dataDirectory: string, [port, runnerPort]: ReadonlyArray<nu
   const ignore = (): void => {}
   return serve({
     actors: [Ledger, Shelf],
-    workflows: [Bill, Chat, Patrol, Box, Pallet, Sale],
+    workflows: [Bill, Chat, Export, Patrol, Box, Pallet, Sale],
     expose: [{ actor: Shelf, calls: ["reserve"] }],
     dataDirectory,
     port,

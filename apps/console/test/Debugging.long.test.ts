@@ -7,7 +7,7 @@ import { need } from "@dkv/testing/Programs"
 import * as Token from "@dkv/testing/Token"
 import { Effect, Exit, Scope } from "effect"
 import { execFileSync } from "node:child_process"
-import { mkdtempSync, rmSync } from "node:fs"
+import { mkdtempSync, readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import type { Browser, Page } from "playwright-core"
 import { afterAll, assert, beforeAll, expect, it } from "vitest"
@@ -289,4 +289,15 @@ test("a hold marks the runs of its workflow, until the button releases it", asyn
   await page.getByText("All runs and timers are held.").waitFor({ state: "detached" })
   await pressAll(page, "Release", "Release")
   await poll(() => app.workflows.holds()).toEqual([])
+})
+
+test("a run shows only the sizes of its large values, and a download has them", async (page) => {
+  await app.execute(Billing.Export, { id: "march" })
+  await page.goto(home)
+  await follow(page, "Export · march")
+  await see(page, "This page leaves out the values above 1 MiB")
+  await checkLook(page, "large-values")
+  await press(page, "Download")
+  const [download] = await Promise.all([page.waitForEvent("download"), press(page, "Download")])
+  expect(JSON.parse(readFileSync(await download.path(), "utf8")).result).toHaveLength(2_000_000)
 })

@@ -41,6 +41,7 @@ import * as MemoryRow from "./rows/size/MemoryRow.ts"
 import * as PagesRow from "./rows/size/PagesRow.ts"
 import * as SecurityRow from "./rows/throughput/SecurityRow.ts"
 import * as SeriesTable from "./rows/SeriesTable.ts"
+import * as ServeLargeRow from "./rows/actors/ServeLargeRow.ts"
 import * as ServeLabelsRow from "./rows/actors/ServeLabelsRow.ts"
 import * as ServeLimitsRow from "./rows/actors/ServeLimitsRow.ts"
 import * as ServeStreamsRow from "./rows/actors/ServeStreamsRow.ts"
@@ -90,6 +91,7 @@ const runners: Readonly<Record<RowName, (options: Options) => Effect.Effect<Row,
     "serve-http": ServeRows.http,
     "serve-bytes": ServeSpaceRows.bytes,
     "serve-streams": ServeStreamsRow.run,
+    "serve-large": ServeLargeRow.run,
     "serve-labels": ServeLabelsRow.run,
     "serve-limits": ServeLimitsRow.run,
     "serve-baseline": BaselineRows.usual,

@@ -233,6 +233,12 @@ export const historyKilobytes = 1000
 export const timedTokens = 100
 export const tokenPauseMillis = 20
 
+/** The row serve-large: the two sizes of a result, the bytes of one round, and the runs that work at once. */
+export const largeBytes: number = 16 * 1024 * 1024
+export const inlineBytes = 900_000
+export const largeRoundBytes: number = 3 * largeBytes
+export const largeRuns = 20
+
 /** The row serve-labels: the runs in each store, and those of one customer, which are one page. */
 export const labelledRuns = { few: 1000, many: 1_000_000 }
 export const customerRuns = 100

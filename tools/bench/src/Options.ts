@@ -67,6 +67,7 @@ export const rowNames = [
   "serve-http",
   "serve-bytes",
   "serve-streams",
+  "serve-large",
   "serve-labels",
   "serve-limits",
   "serve-baseline",

@@ -1,5 +1,6 @@
 /** Workflows with streams, labels and limits. The other rows measure replicas that have none of them. */
 import { event, stream, workflow } from "@dkv/hosting/promise"
+import { randomBytes } from "node:crypto"
 import { setImmediate, setTimeout } from "node:timers/promises"
 import { queuePlaces, streamTokens, timedTokens, tokenPauseMillis } from "../Limits.ts"
 
@@ -62,4 +63,10 @@ export const Holder = workflow("Holder", {
     run.label({ holds: true })
     await run.wait(Go)
   }
+})
+
+/** Its step returns a text of this size, which cannot be compressed much. */
+export const Export = workflow("Export", {
+  key: ({ id }: { id: string; bytes: number }) => id,
+  run: async (run, { bytes }) => (await run.step("render", () => randomBytes(0.75 * bytes).toString("base64"))).length
 })

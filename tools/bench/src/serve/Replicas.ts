@@ -106,9 +106,9 @@ export const launch = Effect.fnUntraced(
   }
 )
 
-/** Three replicas of `Features.ts`. */
-export const startWithFeatures = (options: Options): ReturnType<typeof start> =>
-  start(options, 3, { program: pathOf("featureReplica.ts") })
+/** Replicas of `Features.ts`. */
+export const startWithFeatures = (options: Options, count: 1 | 3 = 3, memory?: string): ReturnType<typeof start> =>
+  start(options, count, { program: pathOf("featureReplica.ts"), ...memory !== undefined && { memory } })
 
 const pathOf = (file: string): string => fileURLToPath(new URL(file, import.meta.url))
 
