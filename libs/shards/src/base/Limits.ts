@@ -83,7 +83,7 @@ export const inlineBytesMax: number = recordBytesMax - 2 * messageOverheadBytes
 export const valueBytesMax: number = 16 * 1024 * 1024 + messageOverheadBytes
 /** Each part is a commit, and other commits wait for those in flight. */
 export const partBytes: number = 256 * 1024
-export const partsInFlightMax = 2
+export const partsInFlightMax = 1
 /** The parts of a writer that has crashed stay for this time. A handler must commit within the second time after it has sent a large value. */
 export const pinMillis = 30_000
 export const handlerPinMillis = 300_000

@@ -8,7 +8,7 @@ import { withRank } from "@dkv/shards/storage/space/Overdraft"
 import type { Quota } from "@dkv/shards/storage/space/Quota"
 import type { Journal } from "../journal/Journal.ts"
 import * as Uploads from "../journal/large/Uploads.ts"
-import * as Values from "../journal/large/Values.ts"
+import type * as Values from "../journal/large/Values.ts"
 import type { RunServices } from "./RunServices.ts"
 
 export interface Setting {
@@ -52,7 +52,6 @@ export class LargeValues {
       )
       const { pin, revision } = yield* persistently("store a large value")(uploads.withPermit(attempt))
       this.pins.push(pin)
-      Values.dropText(reference)
       return revision
     })
   }

@@ -1,4 +1,5 @@
 /** Commits what a pass does, in its order. */
+import * as Values from "../journal/large/Values.ts"
 import { Effect } from "effect"
 import type { Changes } from "@dkv/shards/storage/Changes"
 import * as Failing from "../journal/Failing.ts"
@@ -29,7 +30,7 @@ export const of = (
     if (failing !== undefined || (listed && keyOf(listed)) === keyOf(entry)) rows.setFailing(changes, failing)
   }
   return {
-    keep: (reference) => large.keep(reference),
+    keep: (reference) => Effect.map(large.keep(reference), () => Values.dropText(reference)),
     note: ({ ended, entries, labels, turn, unread }, appended, done) => {
       const taken = ended?.entry.taken
       let rest = entries

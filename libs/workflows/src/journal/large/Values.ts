@@ -30,7 +30,6 @@ export const pack = (value: unknown, inlineBytesMax: number = Limits.inlineBytes
   if (3 * json.length <= inlineBytesMax || Buffer.byteLength(json) <= inlineBytesMax) return undefined
   const text = Buffer.from(json)
   const reference = { hash: hash("sha256", text, "base64url"), bytes: text.length }
-  values.set(reference, value)
   texts.set(reference, text)
   return reference
 }
@@ -38,14 +37,18 @@ export const pack = (value: unknown, inlineBytesMax: number = Limits.inlineBytes
 /** The JSON of a reference that `pack` has made. Any other comes from a record, which keeps its parts. */
 export const textOf = (reference: Reference): Buffer | undefined => texts.get(reference)
 
-/** Frees the JSON of a value whose parts are pinned. */
-export const dropText = (reference: Reference): void => void texts.delete(reference)
+/** Keeps the value in the place of its JSON, once the parts are pinned. So results that wait for their turn take their size only once. */
+export const dropText = (reference: Reference): void => {
+  valueOf(reference)
+  texts.delete(reference)
+}
 
-export const isLoaded = (reference: Reference): boolean => values.has(reference)
+export const isLoaded = (reference: Reference): boolean => values.has(reference) || texts.has(reference)
 
 /** It throws unless the value is loaded. */
 export const valueOf = (reference: Reference): unknown => {
   if (!isLoaded(reference)) throw new Error("dkv has not loaded a large value, so please report this")
+  if (!values.has(reference)) values.set(reference, JSON.parse(texts.get(reference)!.toString()))
   return values.get(reference)
 }
 

@@ -68,7 +68,7 @@ const inLittleMemory = Effect.fnUntraced(function*(options: Options) {
   const peaks = Processes.family(processes[0]!.pid).map((pid) => Processes.usage(pid).peakRssBytes / mebibyte)
   return [
     Rounds.series(`${runs} such runs at once with DKV_MEMORY=512MiB`, "ms", [performance.now() - begunAt]),
-    Rounds.series("the peaks of runner and member together", "MiB", [peaks.reduce((sum, peak) => sum + peak)])
+    ...["runner", "member"].map((name, at) => Rounds.series(`the peak of the ${name}`, "MiB", [peaks[at] ?? NaN]))
   ]
 })
 
