@@ -154,7 +154,7 @@ it("a sender is refused at the limit, and after the end of the run", async () =>
   await app.start(Flow, one)
   for (let count = 0; count < 32; count++) await emit(40_000)
   await expect(emit(40_000)).rejects.toThrow("has 32 unread events")
-  await expect(emit(1_100_000)).rejects.toThrow("Store the data elsewhere")
+  await expect(emit(17_000_000)).rejects.toThrow("store the data elsewhere")
   await emit(1)
   await app.execute(Flow, one)
   await expect(emit(1)).rejects.toThrow("that run has finished")

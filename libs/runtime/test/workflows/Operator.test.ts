@@ -222,7 +222,7 @@ test("a paused run shows its attempts, keeps its first event, and goes on after 
       waits: [{ name: "charge", failedAttempts: 2 }]
     })
     yield* refuses("a", { ...approve, event: "dkv/Kill" }, "is no event of a program")
-    yield* refuses("a", { ...approve, value: "x".repeat(Limits.recordBytesMax) }, "an event may have")
+    yield* refuses("a", { ...approve, value: "x".repeat(Limits.valueBytesMax) }, "the limit is 16 MiB")
     yield* refuses("a", "resume" as never, "is no action")
     yield* repair("a", approve)
     yield* refuses("a", { ...approve, value: false }, "the first one counts")

@@ -102,8 +102,10 @@ export class Declared {
       }
       case "TSUnionType":
         return { kind: "union", members: type.types.map(inner) }
-      case "TSIntersectionType":
-        return merge({ kind: "struct", name: place, fields: new Map() }, type.types.map(inner))
+      case "TSIntersectionType": {
+        const members = type.types.map(inner)
+        return members.includes(any) ? any : merge({ kind: "struct", name: place, fields: new Map() }, members)
+      }
       case "TSTypeLiteral":
         return this.addFields(file, { kind: "struct", name: place, fields: new Map() }, type.members)
       case "TSTypeOperator":
