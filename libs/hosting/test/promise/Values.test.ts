@@ -89,7 +89,7 @@ it("a step that returns the result of a query shows the forms that work", async 
 it("a payload that is too large is a PayloadError", async () => {
   const Flow = flowOf(async () => {})
   const app = await open({ actors: [Box], workflows: [Flow] })
-  const id = "x".repeat(1_100_000)
+  const id = "x".repeat(17_000_000)
   for (const send of [() => app.send(Box, "a").put(id), () => app.start(Flow, { id })]) {
     await expect(send()).rejects.toBeInstanceOf(PayloadError)
   }
