@@ -1,6 +1,6 @@
 /** What dkv adds to the definition of a workflow. `Workflows` exports it. */
 import { only } from "@dkv/client/internal"
-import type { Duration, Schema } from "effect"
+import { type Duration, Predicate, type Schema } from "effect"
 import type { Workflow } from "effect/workflow"
 import { withRetention } from "./retention/WorkflowRetentions.ts"
 import type * as Labels from "@dkv/workflows/journal/Labels"
@@ -9,6 +9,9 @@ import { TermsOf } from "@dkv/workflows/owner/Admission"
 import * as OptionChecks from "@dkv/shards/base/OptionChecks"
 import * as ValueText from "@dkv/shards/base/ValueText"
 import * as StepOptions from "@dkv/workflows/steps/StepOptions"
+import * as StepDefaults from "@dkv/workflows/steps/StepDefaults"
+import * as Steps from "@dkv/workflows/steps/Steps"
+import type { Retry } from "./Workflows.ts"
 import { OnError } from "@dkv/workflows/body/Errors"
 
 /** All steps and runs with the same key share a limit, on all runners. */
@@ -25,7 +28,17 @@ export interface Limit {
 /** The places of a list are taken in its order. */
 export type Limits = Limit | ReadonlyArray<Limit> | undefined
 
+/** What each step of a workflow gets, unless it has that option itself. Undos, calls of actors and child workflows get neither. */
+export interface ForSteps {
+  /** The time for one attempt. Default 10 minutes. */
+  readonly timeout?: Duration.Input | undefined
+  /** The `retry` of a step replaces it as a whole. A step with an `undo` does not get `then: "fail"` from here. */
+  readonly retry?: Retry | undefined
+}
+
 export interface Settings<Payload> {
+  /** The default `timeout` and `retry` of its steps. */
+  readonly steps?: ForSteps | undefined
   /** How long its finished runs are kept. Default: `retention.workflows` of the application. */
   readonly retention?: Duration.Input | undefined
   /** A run begins when it has a place, and keeps that until it finishes. */
@@ -37,7 +50,7 @@ export interface Settings<Payload> {
 }
 
 /**
- * Gives a workflow a retention, limits and labels.
+ * Gives a workflow a retention, limits, labels and defaults for its steps. Throws at a wrong setting.
  *
  * **Example** (Two runs at a time for each tenant)
  *
@@ -59,14 +72,18 @@ export const configure = <
   Error extends Schema.Top
 >(
   workflow: Workflow.Workflow<Name, Payload, Success, Error>,
-  { labels, limit, onError, retention, ...others }: Settings<Payload["Type"]>
+  { labels, limit, onError, retention, steps, ...others }: Settings<Payload["Type"]>
 ): Workflow.Workflow<Name, Payload, Success, Error> => {
-  OptionChecks.refuseSurplus(`the settings of ${workflow._tag}`, others, ["retention", "limit", "labels", "onError"])
+  refuseStepOptions(workflow._tag, others)
+  OptionChecks.refuseSurplus(`the settings of ${workflow._tag}`, others, fields)
   if (onError !== undefined && onError !== "pause" && onError !== "fail") {
     throw new Error(`onError of ${workflow._tag} is ${ValueText.shown(onError)}: write "pause" or "fail"`)
   }
   const pausing = onError === undefined ? workflow : workflow.annotate(OnError, onError)
-  const kept = retention === undefined ? pausing : withRetention(pausing, retention)
+  const filled = steps === undefined
+    ? pausing
+    : pausing.annotate(StepDefaults.OfWorkflow, defaultsOf(workflow._tag, steps))
+  const kept = retention === undefined ? filled : withRetention(filled, retention)
   if (limit === undefined && labels === undefined) return kept
   if (typeof limit !== "function") rulesOf(limit)
   if (labels !== undefined && typeof labels !== "function") {
@@ -76,6 +93,34 @@ export const configure = <
     rules: rulesOf(typeof limit === "function" ? limit(payload) : limit),
     labels: () => labels?.(payload) ?? {}
   }))
+}
+
+/** Beside `retention`, a `timeout` would read as that of the whole run. So the options of steps have their own field. */
+export const refuseStepOptions = (name: string, settings: unknown): void => {
+  const field = OptionChecks.surplusOf(settings, []).find((one) => stepFields.includes(one))
+  if (field === undefined) return
+  throw new Error(`the workflow ${name} has ${field}, which is an option of steps: write steps: { ${field}: … }`)
+}
+
+const fields: ReadonlyArray<string> = ["retention", "limit", "labels", "onError", "steps"]
+const stepFields: ReadonlyArray<string> = ["timeout", "retry"]
+
+/** Returns a copy, so that a later change of the object cannot pass unchecked. */
+const defaultsOf = (name: string, steps: ForSteps): StepDefaults.Defaults => {
+  const title = `steps of ${name}`
+  if (!Predicate.isObject(OptionChecks.record(title, steps))) {
+    throw new Error(`${title} is ${ValueText.shown(steps)}: write for example { timeout: "30 seconds" }`)
+  }
+  const mistake = OptionChecks.mistyped(title, steps, stepFields, { retry: /attempt|retries/i })
+  if (mistake !== undefined) throw new Error(mistake)
+  const { retry, timeout } = steps
+  if (retry === null) throw new Error(`in ${title}, retry is null: leave it out, or write for example { attempts: 3 }`)
+  try {
+    Steps.checkOptions({ retry, timeout })
+  } catch (cause) {
+    throw new Error(`in ${title}, ${(cause as Error).message}`, { cause })
+  }
+  return { retry: retry && { ...retry }, timeout }
 }
 
 const checkLimit = only({ key: true, concurrent: true, perMinute: true, priority: true })

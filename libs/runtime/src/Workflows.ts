@@ -38,6 +38,7 @@ import { type Body, nothing } from "@dkv/workflows/body/Body"
 import * as Task from "@dkv/workflows/body/Task"
 import * as Exits from "@dkv/workflows/journal/Exits"
 import { inRun } from "@dkv/workflows/steps/ActorSteps"
+import * as StepDefaults from "@dkv/workflows/steps/StepDefaults"
 import * as Steps from "@dkv/workflows/steps/Steps"
 import * as WaitSteps from "@dkv/workflows/steps/WaitSteps"
 import { TurnRandom } from "@dkv/workflows/body/TurnServices"
@@ -80,8 +81,9 @@ export interface StepOptions<Success extends Schema.Top, Error extends Schema.To
   readonly success?: Success | undefined
   /** The errors that are a result too. They are stored, and not tried again. */
   readonly error?: Error | undefined
-  /** The time for one attempt. Default 10 minutes. */
+  /** The time for one attempt. Default: that in `steps` of the workflow, or 10 minutes. */
   readonly timeout?: Duration.Input | undefined
+  /** It replaces that in `steps` of the workflow as a whole. */
   readonly retry?: Retry | undefined
   readonly limit?: Limit | undefined
   /** When the run is interrupted or ends, this step is aborted. By default the run waits for its result. */
@@ -161,12 +163,12 @@ export const wait = <Success extends Schema.Top, Error extends Schema.Top>(
 
 /** A number from 0 to below 1, as a step. So a replay gets the same one. */
 export const random: Effect.Effect<number, never, InWorkflow> = Effect.withFiber(({ context }) =>
-  step("random", drawn(context, fractionOf, Random.next), { success: Schema.Finite })
+  step("random", drawn(context, fractionOf, Random.next), { ...StepDefaults.none, success: Schema.Finite })
 )
 
 /** A UUID of version 4, as a step. It cannot be guessed. */
 export const uuid: Effect.Effect<string, never, InWorkflow> = Effect.withFiber(({ context }) =>
-  step("uuid", drawn(context, uuidOf, newUuid), { success: Schema.String })
+  step("uuid", drawn(context, uuidOf, newUuid), { ...StepDefaults.none, success: Schema.String })
 )
 
 /** False in a run that has passed this point with code that lacked the marker, and otherwise true. The answer of a run never changes. */

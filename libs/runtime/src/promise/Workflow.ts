@@ -16,12 +16,13 @@ import * as ReplayPayloads from "./ReplayPayloads.ts"
 import * as Schemas from "./Schemas.ts"
 import * as Step from "./Step.ts"
 import * as Event from "./Event.ts"
-import type { Settings } from "../WorkflowSettings.ts"
+import { type ForSteps, refuseStepOptions, type Settings } from "../WorkflowSettings.ts"
+import * as StepDefaults from "@dkv/workflows/steps/StepDefaults"
 import * as LabelsAndLog from "@dkv/workflows/steps/LabelsAndLog"
 import type { WorkflowRun } from "./Run.ts"
 import { appendWith, type StreamType } from "./Stream.ts"
 import * as Spans from "@dkv/shards/base/Spans"
-import { asOneValue } from "@dkv/shards/base/time/Durations"
+import { asOneValue, type WithTexts } from "@dkv/shards/base/time/Durations"
 import { shown } from "@dkv/shards/base/ValueText"
 import { refuseArgument } from "@dkv/shards/base/OptionChecks"
 import * as DefinitionLists from "./checks/DefinitionLists.ts"
@@ -37,7 +38,9 @@ import { GuardOrder } from "./checks/GuardOrder.ts"
 import { type InterruptMode, interruptModes } from "@dkv/workflows/journal/Format"
 import { isInterrupt } from "./Interrupt.ts"
 
-interface Definition<Payload, Result, Input> extends Omit<Settings<NoInfer<Payload>>, "retention"> {
+interface Definition<Payload, Result, Input> extends Omit<Settings<NoInfer<Payload>>, "retention" | "steps"> {
+  /** The default `timeout` and `retry` of its steps. */
+  readonly steps?: WithTexts<ForSteps> | undefined
   /** How long its finished runs are kept. Default: `retention.workflows` of the application. */
   readonly retention?: Duration.Input | string | undefined
   readonly payload?: Schemas.Standard<Input, Payload> | undefined
@@ -65,6 +68,7 @@ const checkFields = DefinitionChecks.known(
   "retention",
   "limit",
   "labels",
+  "steps",
   "onError",
   "onInterrupt",
   "run"
@@ -79,6 +83,7 @@ export const workflow = <Payload extends object, Result, Input = Payload>(
   Workflow.Workflow<string, Struct<Input>, Schema.Codec<Result, unknown>, Schema.Codec<Failure, unknown>>
 > => {
   DefinitionChecks.needs("the name of a workflow", name, "string", `workflow("Order", { … })`)
+  refuseStepOptions(name, definition)
   checkFields(`the workflow ${name}`, definition)
   DefinitionChecks.needs(`key of ${name}`, definition?.key, "function", "key: ({ id }) => id")
   DefinitionLists.check(`streams of ${name}`, definition.streams, "effect")
@@ -97,7 +102,7 @@ export const workflow = <Payload extends object, Result, Input = Payload>(
     error: failureSchema,
     idempotencyKey: keyOf
   })
-  const { events = [], labels, limit, onError, onInterrupt, retention, streams } = definition
+  const { events = [], labels, limit, onError, onInterrupt, retention, steps, streams } = definition
   if (onInterrupt !== undefined && !interruptModes.includes(onInterrupt)) {
     throw new Error(`onInterrupt of ${name} is ${shown(onInterrupt)}: write "throw" or "undo"`)
   }
@@ -105,6 +110,7 @@ export const workflow = <Payload extends object, Result, Input = Payload>(
     use(Schemas.parse(definition.payload, input))
   const effect = Workflows.configure(plain, {
     onError,
+    steps: steps as ForSteps | undefined,
     retention: retention as Duration.Input | undefined,
     limit: typeof limit === "function" ? parsing(limit) : limit,
     labels: typeof labels === "function" ? parsing(labels) : labels
@@ -209,7 +215,7 @@ const drive = (
       ;(guards ??= new GuardOrder(body)).onGuard(marker)
       return perform(Workflows.since(marker))
     },
-    now: () => perform(Workflows.step("now", DateTime.nowAsDate, { success: Schema.Date })),
+    now: () => perform(Workflows.step("now", DateTime.nowAsDate, { ...StepDefaults.none, success: Schema.Date })),
     continueWith: (payload) => {
       if (caller() === first) first.awaits.onEnd()
       const accepted = Effect.mapError(Caller.accepted(type._tag, type.payloadSchema, payload), unstorable)

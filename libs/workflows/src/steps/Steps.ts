@@ -11,6 +11,7 @@ import * as Format from "../journal/Format.ts"
 import * as LimitRules from "../journal/LimitRules.ts"
 import { isOn } from "@dkv/shards/base/OptionChecks"
 import { shown } from "@dkv/shards/base/ValueText"
+import * as StepDefaults from "./StepDefaults.ts"
 import * as StepOptions from "./StepOptions.ts"
 import { unlessRecorded } from "../body/InvalidTime.ts"
 import { hash } from "node:crypto"
@@ -55,7 +56,7 @@ export const check = (what: string, name: string, context: Context.Context<never
 
 export const plan = (body: Body, name: string, options: Options, code: Code): Task => {
   const { context, errorSchema, successSchema, undo, work } = code
-  const { formerly, timeout } = options
+  const { formerly } = options
   const names = (formerly === undefined ? [name] : [...new Set([name, formerly].flat())]).map((one) =>
     body.numbered("step", one)
   )
@@ -68,14 +69,15 @@ export const plan = (body: Body, name: string, options: Options, code: Code): Ta
       millisOf(...given),
       (error) => (unlessRecorded(entries, { kind: "step", name: own }, error), Limits.stepMillis)
     )
+  const filled = StepDefaults.fill(body, options, undo !== undefined)
   const task: Task = {
     kind: "step",
     name: own,
     firstName: names[1],
     digest: digestOf(code.source),
     asyncContext: AsyncContexts.capture(),
-    policy: policyOf(options, millis),
-    timeoutMillis: timeout === undefined ? Limits.stepMillis : millis("timeout", timeout, 1),
+    policy: policyOf(filled, millis),
+    timeoutMillis: timeoutMillisOf(filled, millis),
     outlastsBody: undo !== undefined,
     hasLost: undo === undefined ? code.hasLost : undefined,
     context,
@@ -84,8 +86,20 @@ export const plan = (body: Body, name: string, options: Options, code: Code): Ta
     work
   }
   if (task.policy!.limit !== undefined) checkNotHeld(body, task, task.policy!.limit)
-  if (undo !== undefined && (!body.state.isUndoing || body.isCatching)) addUndo(body, task, undo, code.hasReturned)
+  if (undo !== undefined && (!body.state.isUndoing || body.isCatching)) {
+    // The undo has the step's own timeout, and never the default of the workflow.
+    addUndo(body, task, { ...undo, timeoutMillis: timeoutMillisOf(options, millis) }, code.hasReturned)
+  }
   return task
+}
+
+/** Throws at options that `plan` would refuse. */
+export const checkOptions = (options: Options): void => {
+  const mistake = StepOptions.mistakeOf(options)
+  if (mistake !== undefined) throw new Error(mistake)
+  const millis: Millis = (...given) => Result.getOrThrow(millisOf(...given))
+  policyOf(options, millis)
+  timeoutMillisOf(options, millis)
 }
 
 /** Another attempt would repeat the effect of the work, and have the same result. */
@@ -96,8 +110,13 @@ export const encode = (schemas: Exits.Schemas, exit: Exits.Any): Effect.Effect<E
   )
 
 /** The undo is registered before its step, and looks into the journal. So it also runs if the body never gets the result. */
-const addUndo = (body: Body, task: Task, undo: NonNullable<Code["undo"]>, hasReturned: () => boolean): void => {
-  const { asyncContext, context, name, policy, timeoutMillis } = task
+const addUndo = (
+  body: Body,
+  task: Task,
+  undo: NonNullable<Code["undo"]> & { readonly timeoutMillis: number },
+  hasReturned: () => boolean
+): void => {
+  const { asyncContext, context, name, policy } = task
   const { instance, state: { journal } } = body
   body.addUndo((exit) => {
     const entry = journal.entries.get(Format.keyOf(task))
@@ -108,7 +127,7 @@ const addUndo = (body: Body, task: Task, undo: NonNullable<Code["undo"]>, hasRet
         kind: "step",
         name: undoNameOf(body, name),
         policy: { ...Attempts.defaults, limit: policy!.limit },
-        timeoutMillis,
+        timeoutMillis: undo.timeoutMillis,
         asyncContext,
         successSchema: Schema.Void,
         errorSchema: undo.errorSchema,
@@ -155,6 +174,9 @@ export const heldKeys = ({ entries, start }: Body["state"]["journal"]): Array<st
 }
 
 type Millis = (name: string, input: Duration.Input, least?: number) => number
+
+const timeoutMillisOf = ({ timeout }: Options, millis: Millis): number =>
+  timeout === undefined ? Limits.stepMillis : millis("timeout", timeout, 1)
 
 const policyOf = ({ interruptible, limit: given, retry }: Options, millis: Millis): Policy => {
   const { defaults } = Attempts
