@@ -1,11 +1,9 @@
 /** Runs the actor and the workflow until you stop the process. Their data is in the folder `data`. */
 import { serve } from "dkv/actors/promise"
-import { Accepted, Invite } from "./invite.ts"
-import { Team } from "./team.ts"
+import { Invite } from "./invite.ts"
+import { program } from "./program.ts"
 
-// `expose` lets dkvctl and HTTP clients start the workflow, and send its event.
-const expose = [{ workflow: Invite, events: [Accepted] }]
-const app = await serve({ actors: [Team], workflows: [Invite], expose, dataDirectory: "data" })
+const app = await serve({ ...program, dataDirectory: "data" })
 
 const key = await app.start(Invite, { id: "first", team: "acme", user: "ann" })
 console.log(

@@ -4,6 +4,7 @@
  */
 export * as Cluster from "./embed/Cluster.ts"
 export * as DistKv from "./embed/DistKv.ts"
+export * as BackupCopy from "./node/BackupCopy.ts"
 export * as DkvNode from "./node/DkvNode.ts"
 export * as MemberRecordFile from "./node/MemberRecordFile.ts"
 export * as NodeParts from "./node/NodeParts.ts"

@@ -38,6 +38,7 @@ import { type Body, nothing } from "@dkv/workflows/body/Body"
 import * as Task from "@dkv/workflows/body/Task"
 import * as Exits from "@dkv/workflows/journal/Exits"
 import { inRun } from "@dkv/workflows/steps/ActorSteps"
+import * as SourceLines from "@dkv/workflows/pass/SourceLines"
 import * as StepDefaults from "@dkv/workflows/steps/StepDefaults"
 import * as Steps from "@dkv/workflows/steps/Steps"
 import * as WaitSteps from "@dkv/workflows/steps/WaitSteps"
@@ -244,13 +245,13 @@ const inBody = <A, E, R>(
   name: string,
   use: (body: Body, context: Context.Context<never>) => Effect.Effect<A, E, R>
 ): Effect.Effect<A, E, R> =>
-  Effect.withFiber(({ context }) => {
+  SourceLines.mark(Effect.withFiber(({ context }) => {
     Steps.check(what, name, context)
     return inRun((body) => {
       if (body.style === "plain") body.style = "effect"
       return use(body, context)
     })
-  })
+  }))
 
 const workOf = (
   schemas: Exits.Schemas,

@@ -24,6 +24,7 @@ import * as RunIds from "@dkv/workflows/body/RunIds"
 import type { Definition } from "@dkv/workflows/body/Body"
 import type { Journal } from "@dkv/workflows/journal/Journal"
 import * as DryRun from "@dkv/workflows/pass/DryRun"
+import { SourceLines } from "@dkv/workflows/pass/SourceLines"
 import { IsChecking } from "@dkv/shards/base/StoredChecks"
 
 /** Something in the store that would block an actor, or stop a run. */
@@ -35,6 +36,8 @@ export interface Problem {
   /** The id of a message or a timer. Without it, the problem is the state or the run. */
   readonly message?: string
   readonly reason: string
+  /** Where the replay of a run has left its journal, as `file:line`. It is missing if dkv knows no line, or if `reason` begins with it. */
+  readonly line?: string
 }
 
 /**
@@ -45,9 +48,16 @@ export interface Problem {
 export const checkStored = <A, E, R>(
   program: Layer.Layer<A, E, R>
 ): Effect.Effect<Array<Problem>, E | ClientError, R | Actors | WorkflowEngine.WorkflowEngine> =>
+  Actors.use(({ store }) => checkIn(store, program))
+
+/** The same for any store, which it only reads. The program gets the services around it, which may belong to another store. */
+export const checkIn = <A, E, R>(
+  store: Store,
+  program: Layer.Layer<A, E, R>
+): Effect.Effect<Array<Problem>, E | ClientError, R | Actors | WorkflowEngine.WorkflowEngine> =>
   Effect.scopedWith(Effect.fnUntraced(function*(scope) {
     const actors = yield* Actors
-    const { client, layout } = actors.store
+    const { client, layout } = store
     const [behaviours, others] = [new Map<string, Behaviour>(), new Set([Undelivered.type])]
     const definitions = new Map<string, Definition>()
     const note = (type: string): Effect.Effect<void> => Effect.sync(() => void others.add(type))
@@ -112,17 +122,17 @@ export const checkStored = <A, E, R>(
     )
 
     // A backlog may have a million runs without steps. So all share one read, and a young run is checked as it was then.
-    const lines = yield* Effect.retry(SharedJournal.read(actors.store), {
+    const lines = yield* Effect.retry(SharedJournal.read(store), {
       while: isTemporary,
       times: Limits.attemptsMax
     })
     const { kvs: [marker], revision } = yield* client.getMany([layout.runsAreListed])
     if (Option.isNone(marker!)) {
-      return yield* new ClientError({ reason: "Refused", message: RunIndex.incompleteMessage(actors.store) })
+      return yield* new ClientError({ reason: "Refused", message: RunIndex.incompleteMessage(store) })
     }
     const runs = Stream.mapEffect(
-      RunIndex.withStatus(actors.store, ["running", "suspended", "paused", "blocked"], revision),
-      (run) => checkRun(actors.store, definitions, lines, run),
+      RunIndex.withStatus(store, ["running", "suspended", "paused", "blocked"], revision),
+      (run) => checkRun(store, definitions, lines, run),
       {
         concurrency: Limits.readsMax
       }
@@ -150,18 +160,29 @@ const checkRun = Effect.fnUntraced(
     if (journal.start === undefined || journal.result?._tag === "Complete") return []
     if (SharedJournal.mayHaveLines(journal)) SharedJournal.addTo(store, journal, lines)
     yield* Values.load(store, run, journal.large, journal.revision)
-    const reason = definition === undefined
-      ? `the program has no actor, entity or workflow ${run.entityType}`
+    const why = definition === undefined
+      ? { reason: `the program has no actor, entity or workflow ${run.entityType}` }
       : yield* whyStopped(definition, journal)
-    return reason === undefined ? [] : [{ type: run.entityType, id: run.entityId, key: journal.start.ownKey, reason }]
+    return why === undefined ? [] : [{ type: run.entityType, id: run.entityId, key: journal.start.ownKey, ...why }]
   }
 )
 
 /** The lines that a body logs in this replay would mislead. */
-const whyStopped = (definition: Definition, journal: Journal): Effect.Effect<string | undefined> => {
+const whyStopped = (
+  definition: Definition,
+  journal: Journal
+): Effect.Effect<Pick<Problem, "line" | "reason"> | undefined> => {
   const context = Context.add(definition.context, Logger.CurrentLoggers, new Set())
-  return Effect.map(Effect.setContext(DryRun.run({ ...definition, context }, journal), context), ({ outcome }) => {
-    if (outcome._tag === "Blocked") return outcome.reason
-    return outcome._tag === "Suspended" && outcome.pause?.isBreach ? (outcome.pause.error as Error).message : undefined
-  })
+  const lines = new SourceLines()
+  return Effect.map(
+    Effect.setContext(DryRun.run({ ...definition, context }, journal, lines), context),
+    ({ outcome }) => {
+      if (outcome._tag === "Blocked") {
+        const line = lines.find(outcome.reason, outcome.stack)
+        return { reason: outcome.reason, ...line !== undefined && { line } }
+      }
+      const isBreach = outcome._tag === "Suspended" && outcome.pause?.isBreach
+      return isBreach ? { reason: (outcome.pause!.error as Error).message } : undefined
+    }
+  )
 }

@@ -11,6 +11,7 @@ import type { Journal } from "../journal/Journal.ts"
 import type { Limiter } from "../journal/Limiter.ts"
 import { IdleRunMillis } from "./Eviction.ts"
 import { type Owner, Pass } from "./Pass.ts"
+import type { SourceLines } from "./SourceLines.ts"
 import * as Guards from "../core/Guards.ts"
 import * as KeptFrames from "../body/KeptFrames.ts"
 import * as Globals from "../turns/Globals.ts"
@@ -26,9 +27,9 @@ export interface Ended {
 /** A body needs a few passes at most, unless each one takes another way. */
 const passesMax = 100
 
-/** It changes the journal. */
+/** It changes the journal. `lines` gets the operations that the body asks for. */
 export const run = Effect.fnUntraced(
-  function*(definition: Definition, journal: Journal): Effect.fn.Return<Ended> {
+  function*(definition: Definition, journal: Journal, lines?: SourceLines): Effect.fn.Return<Ended> {
     const context = Context.add(definition.context, IdleRunMillis, 0)
     Globals.patch()
     KeptFrames.probe()
@@ -42,6 +43,8 @@ export const run = Effect.fnUntraced(
         followsCrash: false,
         replaysAtEnd: false
       })
+      // A run that fits no other answers of its guards is blocked for the first reason.
+      if (guards.assumed.size === 0) pass.lines = lines
 
       const end = yield* pass.run(ownerOf(pass), () => {})
       const outcome = guards.after(end._tag === "Asleep" ? { _tag: "Suspended" } : end, pass.state)
@@ -56,10 +59,13 @@ export const run = Effect.fnUntraced(
 
 /** All work reaches the core with an `Ask`, so none can get past this.  */
 class DryPass extends Pass {
+  lines: SourceLines | undefined
+
   override input(input: Input): void {
     if (input._tag !== "Ask") return super.input(input)
 
     const task = input.request as Task
+    this.lines?.note(task, this.body.style)
     const request: Task = task.work === undefined ? task : { ...task, work: wait }
     super.input({ ...input, request })
   }

@@ -71,7 +71,8 @@ export const followIn = async (name: string, project: Shell.Options): Promise<vo
   const servers: Array<Server> = []
   try {
     for (const { isServer, output, text } of steps) {
-      const args = ["-c", text.replaceAll("localhost:8080", `localhost:${http}`)]
+      const local = text.replaceAll("localhost:8080", `localhost:${http}`)
+      const args = ["-c", local.replaceAll("localhost:2380", `localhost:${client}`)]
       if (isServer) {
         servers.push(serve(args, options))
         continue
