@@ -40,6 +40,20 @@ describe("dkv init", () => {
       assert.include(read(folder, "README.md"), "](node_modules/dkv/docs/guides/actors/actors.md)")
     }))
 
+  it.live.each(Templates.all)(
+    "$name gets one screen of rules for agents, with links into the package",
+    ({ name }) =>
+      Effect.gen(function*() {
+        const folder = yield* temporaryDirectory
+        assert.strictEqual((yield* init(folder, "--template", name, "--package", url)).code, 0)
+        const rules = read(folder, "AGENTS.md")
+        const links = Array.from(rules.matchAll(/\]\(([^)]+)\)/g), ([, link]) => link!)
+        assert.include(links, "node_modules/dkv/docs/llms.txt")
+        assert.deepStrictEqual(links.filter((link) => !link.startsWith("node_modules/dkv/docs/")), [])
+        assert.isAtMost(rules.split("\n").length, 40)
+      })
+  )
+
   it.live("accepts a folder that has only .git and the tarball", () =>
     Effect.gen(function*() {
       const folder = yield* temporaryDirectory

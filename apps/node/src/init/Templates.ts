@@ -69,8 +69,11 @@ export const filesOf = Effect.fnUntraced(
       found.push({ path, content })
     }
     const ignored = [...template.generated.map((name) => `/${name}`), ".env*", "*.dkv"]
+    const rules = yield* files.readFileString(Path.join(installed, examples, "AGENTS.md"))
     return [
       ...found,
+      // All templates share this file, so each rule is written once.
+      { path: "AGENTS.md", content: Buffer.from(withInstalledLinks(rules, examples)) },
       { path: ".gitignore", content: Buffer.from(`${ignored.join("\n")}\n`) },
       { path: "pnpm-workspace.yaml", content: Buffer.from(forPnpm) }
     ]
@@ -89,7 +92,13 @@ allowBuilds:
   ssh2: false
 `
 
-const folderOf = ({ name }: Template): string => `docs/examples/${name}`
+const examples = "docs/examples"
+
+const folderOf = ({ name }: Template): string => `${examples}/${name}`
+
+/** Links to the manual lead into the installed package. `folder` is where that has the page. */
+const withInstalledLinks = (page: string, folder: string): string =>
+  page.replaceAll(/(?<=\]\()\.\.\/[^)\s]*/g, (link) => Path.posix.join("node_modules/dkv", folder, link))
 
 /** In a clone, the example may have been run. What that leaves behind is no part of the template. */
 const pathsIn = Effect.fnUntraced(function*(folder: string, { generated }: Template) {
@@ -114,7 +123,5 @@ const adapters: Readonly<Record<string, (text: string, template: Template, proje
     const adapted = { ...manifest, name, version: "0.1.0", dependencies: Object.fromEntries(dependencies) }
     return `${JSON.stringify(adapted, undefined, 2)}\n`
   },
-  // Links to the manual lead into the installed package.
-  "README.md": (text, template) =>
-    text.replaceAll(/(?<=\]\()\.\.\/[^)\s]*/g, (link) => Path.posix.join("node_modules/dkv", folderOf(template), link))
+  "README.md": (text, template) => withInstalledLinks(text, folderOf(template))
 }

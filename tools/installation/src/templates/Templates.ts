@@ -44,7 +44,7 @@ const withProject = async (
   await Shell.run(dkv, [...args, "init", "--template", name], project)
   await Shell.run("git", ["init", "--quiet"], project)
   const source = await filesForGit({ ...Shell.inClone, cwd: join(Clone.root, "docs", "examples", name) })
-  const written = new Set([...source, ".gitignore", "pnpm-workspace.yaml", basename(tarball)])
+  const written = new Set([...source, ".gitignore", "AGENTS.md", "pnpm-workspace.yaml", basename(tarball)])
   assert.deepEqual(await filesForGit(project), written, "the package has the whole template")
 
   Project.linkPackages(newest, project)
@@ -52,7 +52,13 @@ const withProject = async (
 
   assert.deepEqual(await filesForGit(project), written.add("package-lock.json"), "git ignores data and built files")
   assert.equal(Project.originOf(project), `file:${basename(tarball)}`)
-  assert.deepEqual(Docs.brokenLinks(join(project.cwd, "README.md")), [])
+  for (const page of ["README.md", "AGENTS.md"]) {
+    assert.deepEqual(
+      Docs.brokenLinks(join(project.cwd, page)),
+      [],
+      `the links of ${page} lead into the installed package`
+    )
+  }
 }
 
 const filesForGit = async (folder: Shell.Options): Promise<ReadonlySet<string>> => {
