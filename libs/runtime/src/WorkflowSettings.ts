@@ -11,7 +11,6 @@ import * as ValueText from "@dkv/shards/base/ValueText"
 import * as StepOptions from "@dkv/workflows/steps/StepOptions"
 import * as StepDefaults from "@dkv/workflows/steps/StepDefaults"
 import * as Steps from "@dkv/workflows/steps/Steps"
-import type { Retry } from "./Workflows.ts"
 import { OnError } from "@dkv/workflows/body/Errors"
 
 /** All steps and runs with the same key share a limit, on all runners. */
@@ -27,6 +26,19 @@ export interface Limit {
 
 /** The places of a list are taken in its order. */
 export type Limits = Limit | ReadonlyArray<Limit> | undefined
+
+export interface Retry {
+  /** The most attempts. By default only the time counts. */
+  readonly attempts?: number | undefined
+  /** How long the step is tried after its first failure. Default 1 day. */
+  readonly for?: Duration.Input | undefined
+  /** The pause after the first failure. It doubles each time. Default 100 ms. */
+  readonly delay?: Duration.Input | undefined
+  /** The longest pause. Default 1 minute. */
+  readonly maxDelay?: Duration.Input | undefined
+  /** After the last attempt, the run pauses until it is resumed, or the step fails with a defect. Default `pause`. */
+  readonly then?: "pause" | "fail" | undefined
+}
 
 /** What each step of a workflow gets, unless it has that option itself. Undos, calls of actors and child workflows get neither. */
 export interface ForSteps {

@@ -45,7 +45,7 @@ import * as WaitSteps from "@dkv/workflows/steps/WaitSteps"
 import { TurnRandom } from "@dkv/workflows/body/TurnServices"
 import { fractionOf, uuidOf } from "@dkv/workflows/turns/Globals"
 import { hash, randomUUID } from "node:crypto"
-import type { Limit } from "./WorkflowSettings.ts"
+import type { Limit, Retry } from "./WorkflowSettings.ts"
 import { unlessRecorded } from "@dkv/workflows/body/InvalidTime"
 
 export { emit, event } from "@dkv/workflows/Events"
@@ -53,7 +53,7 @@ export { join, start, type StartOptions } from "@dkv/workflows/starts/StartWithO
 export { label, log } from "@dkv/workflows/steps/LabelsAndLog"
 export * from "./admin/runs/RunAdmin.ts"
 export { changes } from "./admin/Subscriptions.ts"
-export { configure, type Limit } from "./WorkflowSettings.ts"
+export { configure, type Limit, type Retry } from "./WorkflowSettings.ts"
 
 type InWorkflow = WorkflowEngine.WorkflowInstance
 
@@ -62,19 +62,6 @@ export interface Attempt {
   readonly key: string
   /** From 1. */
   readonly attempt: number
-}
-
-export interface Retry {
-  /** The most attempts. By default only the time counts. */
-  readonly attempts?: number | undefined
-  /** How long the step is tried after its first failure. Default 1 day. */
-  readonly for?: Duration.Input | undefined
-  /** The pause after the first failure. It doubles each time. Default 100 ms. */
-  readonly delay?: Duration.Input | undefined
-  /** The longest pause. Default 1 minute. */
-  readonly maxDelay?: Duration.Input | undefined
-  /** After the last attempt, the run pauses until it is resumed, or the step fails with a defect. Default `pause`. */
-  readonly then?: "pause" | "fail" | undefined
 }
 
 export interface StepOptions<Success extends Schema.Top, Error extends Schema.Top, R> {

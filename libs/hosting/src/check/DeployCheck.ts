@@ -1,12 +1,11 @@
 /** The command behind `checkDeploy`. `docs/guides/workflows/deploys.md` is the manual. */
 // @effect-diagnostics asyncFunction:off newPromise:off
 import * as Printable from "@dkv/base/Printable"
-import { Quotes } from "@dkv/cli/internal"
 import { Client, ClientError } from "@dkv/client"
 import { Dkv } from "@dkv/member"
 import { ActorsError } from "@dkv/runtime"
 import { ReadOnlyCheck, Serve, StoreLocation, UnusedVariables } from "@dkv/runtime/internal"
-import { Cause, ConfigProvider, Context, Effect, Exit, Layer, References } from "effect"
+import { Cause, Context, Effect, Exit, Layer, References } from "effect"
 import * as Report from "./Report.ts"
 import * as Source from "./Source.ts"
 
@@ -37,8 +36,7 @@ const check = Effect.fnUntraced(
       (cause) => new ActorsError({ message: `${Source.titleOf(source)} was not checked: ${reasonOf(cause)}`, cause })
     )
   },
-  Quotes.stripping,
-  Effect.provideServiceEffect(ConfigProvider.ConfigProvider, Effect.sync(() => ConfigProvider.fromEnv())),
+  ReadOnlyCheck.withVariables,
   Effect.provideService(References.MinimumLogLevel, "Warn")
 )
 

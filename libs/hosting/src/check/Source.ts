@@ -1,5 +1,4 @@
 /** What `checkDeploy` reads: a cluster, a backup file, or a continuous backup. */
-import { HomePath } from "@dkv/cli"
 import { Client } from "@dkv/client"
 import { ClientConfig } from "@dkv/client/internal"
 import { UrlText } from "@dkv/protocol/internal"
@@ -38,14 +37,13 @@ export const of = Effect.fnUntraced(function*(
   if (args.length > 1 || given.trim() === "" || given.startsWith("-")) {
     return yield* new ActorsError({ message: `the arguments ${JSON.stringify(args)} are wrong: ${usage}` })
   }
-  const path = HomePath.expand(given)
-  if (existsSync(path) && statSync(path).isDirectory()) {
+  if (existsSync(given) && statSync(given).isDirectory()) {
     return yield* new ActorsError({
       message: `${given} is a directory, and no backup: give a file of dkvctl backup save, ` +
         "or write the directory of a continuous backup as file:///PATH"
     })
   }
-  if (existsSync(path)) return { _tag: "File", path }
+  if (existsSync(given)) return { _tag: "File", path: given }
   const endpoints = given.split(",").map((one) => one.trim())
   if (endpoints.every(isEndpoint)) return { _tag: "Cluster", options: { ...yield* ClientConfig.config, endpoints } }
   if (UrlText.isUrl(given)) return { _tag: "Bucket", url: given }

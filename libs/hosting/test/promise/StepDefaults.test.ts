@@ -22,8 +22,8 @@ const failing = (times: number) => {
 }
 
 /** Starts a run, and returns it after the time. */
-const after = async (time: string, Flow: ReturnType<typeof withDefaults<unknown>>, others: object = {}) => {
-  const app = await open({ workflows: [Flow], ...others })
+const after = async <A>(time: string, Flow: ReturnType<typeof withDefaults<A>>) => {
+  const app = await open({ workflows: [Flow] })
   await app.start(Flow, { id: "a" })
   await app.skip(time)
   return { app, shown: await app.workflows.show(Flow, "a") }

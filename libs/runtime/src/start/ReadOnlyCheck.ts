@@ -2,9 +2,10 @@
  * `checkStored` without a write. Even a process that only calls takes a lease, and founds an application under an unused prefix. So the
  * program gets the services of such a process on a scratch store, and the stored data is read with a plain client.
  */
+import { Quotes } from "@dkv/cli/internal"
 import { Client, type ClientError } from "@dkv/client"
 import { Loopback } from "@dkv/protocol"
-import { type Config, Context, Effect, Option, type Scope } from "effect"
+import { type Config, ConfigProvider, Context, Effect, Option, type Scope } from "effect"
 import { ActorsError } from "@dkv/shards/base/errors/ActorsError"
 import * as Transport from "@dkv/shards/network/Transport"
 import * as FirstFields from "@dkv/shards/storage/encoding/FirstFields"
@@ -49,6 +50,12 @@ export const run = Effect.fnUntraced(function*(
   )
   return yield* Effect.provideContext(StoredCheck.checkIn(store, App.layerOf({ actors, layer, workflows })), services)
 })
+
+/** A check reads the variables as a runner does: as they are now, and without their quotes. */
+export const withVariables = <A, E, R>(check: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  Effect.suspend(() =>
+    Effect.provideService(Quotes.stripping(check), ConfigProvider.ConfigProvider, ConfigProvider.fromEnv())
+  )
 
 /** A wrong address or prefix has no problems, and must not pass for that. */
 const checkApplication = Effect.fnUntraced(

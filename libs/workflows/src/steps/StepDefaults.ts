@@ -6,12 +6,20 @@
  * - A step with an `undo` does not get `then: "fail"`. If "charge" times out after the bank has booked it, the run would fail without
  *   a refund. It pauses instead, unless the step itself says `then: "fail"`.
  */
-import { Context } from "effect"
+import { Context, type Duration } from "effect"
 import * as Limits from "@dkv/shards/base/Limits"
 import type { Body } from "../body/Body.ts"
-import type { Options } from "./Steps.ts"
 
-export type Defaults = Pick<Options, "retry" | "timeout">
+export interface Defaults {
+  readonly timeout?: Duration.Input | undefined
+  readonly retry?: {
+    readonly attempts?: number | undefined
+    readonly for?: Duration.Input | undefined
+    readonly delay?: Duration.Input | undefined
+    readonly maxDelay?: Duration.Input | undefined
+    readonly then?: "pause" | "fail" | undefined
+  } | undefined
+}
 
 /** An annotation of a workflow. */
 export const OfWorkflow: Context.Reference<Defaults | undefined> = Context.Reference<Defaults | undefined>(
@@ -23,7 +31,11 @@ export const OfWorkflow: Context.Reference<Defaults | undefined> = Context.Refer
 export const none: Defaults = { retry: {}, timeout: Limits.stepMillis }
 
 /** The options of a step with the defaults of its workflow. Its own `retry` replaces the default as a whole. */
-export const fill = ({ instance, state }: Body, options: Options, hasUndo: boolean): Options => {
+export const fill = <Options extends Defaults>(
+  { instance, state }: Body,
+  options: Options,
+  hasUndo: boolean
+): Options => {
   const defaults = Context.get(instance.workflow.annotations, OfWorkflow)
   if (defaults === undefined || state.isUndoing) return options
   const inherited = hasUndo ? { ...defaults.retry, then: "pause" as const } : defaults.retry

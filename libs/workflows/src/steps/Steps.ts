@@ -18,15 +18,7 @@ import { hash } from "node:crypto"
 import * as AsyncContexts from "@dkv/shards/base/AsyncContexts"
 import * as Names from "@dkv/shards/base/Names"
 
-export interface Options {
-  readonly timeout?: Duration.Input | undefined
-  readonly retry?: {
-    readonly attempts?: number | undefined
-    readonly for?: Duration.Input | undefined
-    readonly delay?: Duration.Input | undefined
-    readonly maxDelay?: Duration.Input | undefined
-    readonly then?: "pause" | "fail" | undefined
-  } | undefined
+export interface Options extends StepDefaults.Defaults {
   readonly limit?: LimitRules.Rule | ReadonlyArray<LimitRules.Rule> | undefined
   readonly interruptible?: boolean | undefined
   readonly formerly?: string | ReadonlyArray<string> | undefined
