@@ -29,8 +29,8 @@ import * as Runtime from "./start/Runtime.ts"
 
 export type { CallerOptions, DurableOptions, Options }
 export { as, caller } from "./actors/CallerIdentity.ts"
-export { onTrouble, type Trouble } from "./actors/host/TroubleHook.ts"
 export { checkStored, type Problem } from "./actors/StoredCheck.ts"
+export { onTrouble, type Trouble } from "./actors/TroubleHook.ts"
 export type { Authorize } from "./http/Authorization.ts"
 export { expose, type Exposed } from "./http/Exposing.ts"
 export { type Handler, handler, type HandlerOptions } from "./http/Handler.ts"

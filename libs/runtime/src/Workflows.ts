@@ -16,7 +16,7 @@
  * const body = Effect.forEach(["tea", "cup"], charge)
  * ```
  */
-import * as Values from "@dkv/workflows/journal/large/Values"
+import * as Values from "@dkv/workflows/large/Values"
 import {
   Clock,
   Context,

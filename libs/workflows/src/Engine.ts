@@ -1,5 +1,5 @@
 /** Effect's `WorkflowEngine`. Within a run, its calls become steps of the journal. Elsewhere they are requests to the store. */
-import * as Values from "./journal/large/Values.ts"
+import * as Values from "./large/Values.ts"
 import type { Start } from "./journal/StartBatches.ts"
 import { type Cause, Context, Duration, Effect, Exit, Option, Result, Schedule, type Scope } from "effect"
 import { ClusterSchema, type EntityId } from "effect/cluster"

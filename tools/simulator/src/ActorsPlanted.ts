@@ -361,7 +361,7 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "sweep a large value that has a pin",
     breaks: [rules.swept, rules.whole, hangs],
-    file: "libs/workflows/src/journal/large/Sweep.ts",
+    file: "libs/workflows/src/journal/ValueSweep.ts",
     find: "!pinned.has(key) && !holders.has(key)",
     replace: "!holders.has(key)"
   },
@@ -375,9 +375,9 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "drop a report whose hook has failed",
     breaks: [rules.reported],
-    file: "libs/runtime/src/actors/host/TroubleHook.ts",
+    file: "libs/runtime/src/actors/TroubleHook.ts",
     find: "if (Exit.isSuccess(exit)) return",
-    replace: "if (failures === 0) return"
+    replace: "if (Exit.isSuccess(exit) || failures === 0) return"
   },
   {
     name: "take over beside an older runner",

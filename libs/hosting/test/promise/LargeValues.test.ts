@@ -160,8 +160,8 @@ it("they go with a purge, and with retention", async () => {
 })
 
 it("a run that continues keeps only the values of its round", async () => {
-  const Loop = workflow("Loop", {
-    key: (_: { round: number; text: string }) => "one",
+  const Loop = workflow<{ round: number; text: string }, string>("Loop", {
+    key: () => "one",
     async run(run, { round, text }): Promise<string> {
       const own = await run.step("write", () => textOf(String(round)))
       if (round < 3) return run.continueWith({ round: round + 1, text: own })

@@ -1,5 +1,5 @@
 /** Checks the stored states, messages and runs for values that a program could not read. */
-import * as Values from "@dkv/workflows/journal/large/Values"
+import * as Values from "@dkv/workflows/large/Values"
 import { isTemporary } from "@dkv/shards/base/Retries"
 import { Client, ClientError } from "@dkv/client"
 import { Context, Effect, Layer, Option, Stream, Logger } from "effect"

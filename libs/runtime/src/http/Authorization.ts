@@ -1,5 +1,5 @@
 /** Lets a program decide on each request by what it asks for, and not by its URL. */
-import * as Values from "@dkv/workflows/journal/large/Values"
+import * as Values from "@dkv/workflows/large/Values"
 import { Effect, Option } from "effect"
 import { isDeepStrictEqual } from "node:util"
 import * as RunQueries from "../admin/runs/RunQueries.ts"

@@ -5,7 +5,7 @@ import * as AsyncContexts from "@dkv/shards/base/AsyncContexts"
 import { ActorsError } from "@dkv/shards/base/errors/ActorsError"
 import { shown } from "@dkv/shards/base/ValueText"
 import type { Actors } from "../actors/ActorsService.ts"
-import * as TroubleHook from "../actors/host/TroubleHook.ts"
+import * as TroubleHook from "../actors/TroubleHook.ts"
 
 /** `signal` is aborted after 30 seconds, and when the runner stops. */
 export type OnTrouble = (trouble: TroubleHook.Trouble, options: { readonly signal: AbortSignal }) => unknown

@@ -1,5 +1,5 @@
 /** Removes finished messages and workflows when their time is over. They are listed by kind in the order of their ends. */
-import * as Sweep from "@dkv/workflows/journal/large/Sweep"
+import * as Sweep from "@dkv/workflows/journal/ValueSweep"
 import { Client, type ClientError, Transaction } from "@dkv/client"
 import { Monotonic } from "@dkv/protocol"
 import { Array as Arr, Duration, Effect, Option, Stream } from "effect"

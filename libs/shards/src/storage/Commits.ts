@@ -39,7 +39,7 @@ export interface Fences {
 
 export const isHeld = ({ held }: Fences, { revision, shard }: Lock): boolean => held(shard)?.revision === revision
 
-/** A key that keeps a large value from its sweep, with its revision (`workflows/journal/large/Uploads.ts`). */
+/** A key that keeps a large value from its sweep, with its revision (`workflows/large/Uploads.ts`). */
 export interface Pin {
   readonly key: string
   readonly revision: number

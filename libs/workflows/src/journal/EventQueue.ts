@@ -1,7 +1,7 @@
 /** Queues the events that repeat. Each one has a key beside the journal of its run, until a wait moves it into its entry. */
-import * as Values from "./large/Values.ts"
+import * as Values from "../large/Values.ts"
 import * as Exits from "./Exits.ts"
-import * as Uploads from "./large/Uploads.ts"
+import * as Uploads from "../large/Uploads.ts"
 import { type ClientError, Transaction } from "@dkv/client"
 import { Clock, Data, Effect, Option } from "effect"
 import * as Limits from "@dkv/shards/base/Limits"

@@ -1,6 +1,6 @@
 /** The result of a run, a step or an event as JSON, in the form of Effect's RPC. */
 import { isDeepStrictEqual } from "node:util"
-import * as Values from "./large/Values.ts"
+import * as Values from "../large/Values.ts"
 import { Cause, Effect, Exit, type Schema } from "effect"
 import type { Reply } from "effect/cluster"
 import * as Codecs from "@dkv/shards/storage/encoding/Codecs"

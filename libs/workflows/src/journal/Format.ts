@@ -2,7 +2,7 @@
  * How a run is stored (`docs/internals/actor-formats.md`). Its start, its events and its result are requests and replies, as Effect's cluster engine
  * writes them. So processes of layout 1 can start and await any run. All keys of a run share one prefix, and one read loads them.
  */
-import * as Values from "./large/Values.ts"
+import * as Values from "../large/Values.ts"
 import { Snowflake } from "effect/cluster"
 import { type Address, type Entity, workflowTypes } from "@dkv/shards/storage/Layout"
 import * as Records from "@dkv/shards/storage/Records"

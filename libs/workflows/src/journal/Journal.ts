@@ -1,5 +1,5 @@
 /** All that is stored about one run, in memory. */
-import type { Reference } from "./large/Values.ts"
+import type { Reference } from "../large/Values.ts"
 import * as Limits from "@dkv/shards/base/Limits"
 import * as Format from "./Format.ts"
 import { UnreadEvents } from "./UnreadEvents.ts"

@@ -1,7 +1,7 @@
 /** What any process can do with a run: start it, send it an event, wake it, and read its result. */
-import * as Values from "./large/Values.ts"
+import * as Values from "../large/Values.ts"
 import * as Exits from "./Exits.ts"
-import * as Uploads from "./large/Uploads.ts"
+import * as Uploads from "../large/Uploads.ts"
 import type { Client, ClientError } from "@dkv/client"
 import { Clock, Effect, Option, Stream } from "effect"
 import type { ClusterError } from "effect/cluster"

@@ -1,5 +1,5 @@
 /** The repeated events of one run that no wait has taken. Those of each name are in the order of their commits. */
-import type { Reference } from "./large/Values.ts"
+import type { Reference } from "../large/Values.ts"
 import * as Limits from "@dkv/shards/base/Limits"
 import type * as Format from "./Format.ts"
 

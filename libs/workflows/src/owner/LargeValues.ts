@@ -7,8 +7,8 @@ import type { Pin } from "@dkv/shards/storage/Commits"
 import { withRank } from "@dkv/shards/storage/space/Overdraft"
 import type { Quota } from "@dkv/shards/storage/space/Quota"
 import type { Journal } from "../journal/Journal.ts"
-import * as Uploads from "../journal/large/Uploads.ts"
-import type * as Values from "../journal/large/Values.ts"
+import * as Uploads from "../large/Uploads.ts"
+import type * as Values from "../large/Values.ts"
 import type { RunServices } from "./RunServices.ts"
 
 export interface Setting {

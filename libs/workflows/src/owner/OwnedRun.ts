@@ -2,7 +2,7 @@
  * One run at its owner, while its mailbox has messages. A message is only a reason to look: each round loads the journal, and acts on what
  * is stored. The start of a run stays in the mailbox until the run is suspended or finished.
  */
-import * as Values from "../journal/large/Values.ts"
+import * as Values from "../large/Values.ts"
 import { LargeValues } from "./LargeValues.ts"
 import type { Unseen } from "../journal/StartBatches.ts"
 import { Signal } from "@dkv/protocol"

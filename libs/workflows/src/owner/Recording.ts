@@ -1,5 +1,5 @@
 /** Commits what a pass does, in its order. */
-import * as Values from "../journal/large/Values.ts"
+import * as Values from "../large/Values.ts"
 import { Effect } from "effect"
 import type { Changes } from "@dkv/shards/storage/Changes"
 import * as Failing from "../journal/Failing.ts"

@@ -1,5 +1,5 @@
 /** The messages in the mailbox of a run. */
-import * as Values from "../journal/large/Values.ts"
+import * as Values from "../large/Values.ts"
 import { Client } from "@dkv/client"
 import { Effect } from "effect"
 import * as Limits from "@dkv/shards/base/Limits"

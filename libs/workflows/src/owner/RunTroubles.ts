@@ -6,7 +6,13 @@ import type { Changes } from "@dkv/shards/storage/Changes"
 import { decodeDefect } from "@dkv/shards/storage/encoding/Codecs"
 import * as Exits from "../journal/Exits.ts"
 import * as Format from "../journal/Format.ts"
-import type { Loaded } from "./PassOutcomes.ts"
+import type { Journal } from "../journal/Journal.ts"
+import type { RunServices } from "./RunServices.ts"
+
+interface Run {
+  readonly shared: RunServices
+  readonly journal: Journal
+}
 
 export interface Stop extends Pick<Troubles.Trouble, "error" | "sinceMillis" | "status"> {
   readonly stack: string | undefined
@@ -14,7 +20,7 @@ export interface Stop extends Pick<Troubles.Trouble, "error" | "sinceMillis" | "
 }
 
 /** It follows the write of that status. */
-export const report = ({ journal, shared: { sender } }: Loaded, changes: Changes, stop: Stop): void => {
+export const report = ({ journal, shared: { sender } }: Run, changes: Changes, stop: Stop): void => {
   if (!sender.troubles.hasHook) return
   const start = journal.start!
   const { address, requestId } = start.envelope
@@ -33,7 +39,7 @@ export const report = ({ journal, shared: { sender } }: Loaded, changes: Changes
 
 /** An interrupt and a kill are no trouble. `given` is a success if the result could not be stored. */
 export const reportFailure = (
-  run: Loaded,
+  run: Run,
   changes: Changes,
   given: Exits.Any,
   stored: Exits.CauseJson,

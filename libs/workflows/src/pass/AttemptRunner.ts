@@ -1,5 +1,5 @@
 /** Runs the attempts of one pass, with their timeouts and their places in limits. */
-import type { Reference } from "../journal/large/Values.ts"
+import type { Reference } from "../large/Values.ts"
 import { Clock, Context, Effect, Scheduler } from "effect"
 import * as Limits from "@dkv/shards/base/Limits"
 import { repeatPause } from "@dkv/shards/base/Retries"

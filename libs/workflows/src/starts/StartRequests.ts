@@ -7,7 +7,7 @@
  *
  * `NextRun.ts` acts on them. A message asks the owner to do so, so a sender may crash, or be part of a transaction.
  */
-import * as Uploads from "../journal/large/Uploads.ts"
+import * as Uploads from "../large/Uploads.ts"
 import { Effect } from "effect"
 import * as Limits from "@dkv/shards/base/Limits"
 import * as Changes from "@dkv/shards/storage/Changes"

@@ -1,6 +1,6 @@
 /** Sends an event to a run. In a body, that is a step. */
 import * as Exits from "../journal/Exits.ts"
-import * as Uploads from "../journal/large/Uploads.ts"
+import * as Uploads from "../large/Uploads.ts"
 import { Clock, Effect } from "effect"
 import type { ClusterError } from "effect/cluster"
 import { hash } from "node:crypto"

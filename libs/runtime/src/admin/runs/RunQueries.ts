@@ -1,5 +1,5 @@
 /** Finds and shows the runs of workflows. */
-import * as Values from "@dkv/workflows/journal/large/Values"
+import * as Values from "@dkv/workflows/large/Values"
 import type { ClientError } from "@dkv/client"
 import { Effect } from "effect"
 import { Workflow as Definition } from "effect/workflow"

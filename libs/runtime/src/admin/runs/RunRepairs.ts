@@ -1,6 +1,6 @@
 /** What an operator does with a run. Each action is stored, and the owner of the run carries it out. None waits for that. */
-import * as Sweep from "@dkv/workflows/journal/large/Sweep"
-import * as Values from "@dkv/workflows/journal/large/Values"
+import * as Sweep from "@dkv/workflows/journal/ValueSweep"
+import * as Values from "@dkv/workflows/large/Values"
 import { Transaction } from "@dkv/client"
 import { Clock, Effect, Schedule } from "effect"
 import { Snowflake } from "effect/cluster"

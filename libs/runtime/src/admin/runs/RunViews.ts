@@ -1,5 +1,5 @@
 /** Turns the records of a run into what an operator sees. */
-import * as Values from "@dkv/workflows/journal/large/Values"
+import * as Values from "@dkv/workflows/large/Values"
 import * as Exits from "@dkv/workflows/journal/Exits"
 import * as Failing from "@dkv/workflows/journal/Failing"
 import * as Format from "@dkv/workflows/journal/Format"

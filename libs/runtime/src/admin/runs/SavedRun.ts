@@ -3,8 +3,8 @@
  * checksum, so that its owner can remove personal data from it.
  */
 import * as Exits from "@dkv/workflows/journal/Exits"
-import * as Values from "@dkv/workflows/journal/large/Values"
-import * as Inline from "@dkv/workflows/journal/large/Inline"
+import * as Values from "@dkv/workflows/large/Values"
+import * as Inline from "@dkv/workflows/journal/InlineValues"
 import type { Client } from "@dkv/client"
 import { Clock, Effect, Predicate, Result, Schema, Stream } from "effect"
 import * as Limits from "@dkv/shards/base/Limits"

@@ -2,8 +2,8 @@
  * Imports a saved run into the store of a test, with a restart that lets it go on. What ties the run to its old store is left out: its
  * parents, its streams, its places in limits, and the commands of operators. So is its undoing, because the test has done no step yet.
  */
-import * as Uploads from "@dkv/workflows/journal/large/Uploads"
-import * as Inline from "@dkv/workflows/journal/large/Inline"
+import * as Uploads from "@dkv/workflows/large/Uploads"
+import * as Inline from "@dkv/workflows/journal/InlineValues"
 import { Clock, Context, Effect } from "effect"
 import { ClusterSchema, EntityId } from "effect/cluster"
 import type { Parts } from "../../actors/ActorsService.ts"

@@ -1,5 +1,4 @@
 /** Writes messages for actors. */
-import type { Reports } from "./Troubles.ts"
 import type { Snowflake } from "effect/cluster"
 import { type Message, tag, type Trace } from "../../storage/encoding/Message.ts"
 import * as Limits from "../../base/Limits.ts"
@@ -23,7 +22,8 @@ export interface Sender {
   readonly session: Session
   readonly owners: ShardOwners
   readonly reserve: Reserve
-  readonly troubles: Reports
+  /** Whether the program has a hook for `Troubles.ts`, and the reports so far. Mutable. */
+  readonly troubles: { hasHook: boolean; count: number }
   readonly nextId: () => string
   /** Adds a message to a commit. Throws if it is too large. */
   readonly write: (

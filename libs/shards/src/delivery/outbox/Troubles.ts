@@ -1,6 +1,6 @@
 /**
  * Reports a run or a message that needs attention. The report is a message for an actor of dkv, and commits with the change that it
- * is about. So the hook of the program gets it at least once (`runtime/actors/host/TroubleHook.ts`).
+ * is about. So the hook of the program gets it at least once (`runtime/actors/TroubleHook.ts`).
  */
 import * as Limits from "../../base/Limits.ts"
 import type { Changes } from "../../storage/Changes.ts"
@@ -38,12 +38,6 @@ export interface Report {
   readonly trouble: Trouble
   /** The calls of the hook that have failed. */
   readonly failures: number
-}
-
-/** The reports of one process. Mutable. */
-export interface Reports {
-  hasHook: boolean
-  count: number
 }
 
 /** Adds a report to a commit. It lies in the shard of its subject, so the same runner usually takes it. */

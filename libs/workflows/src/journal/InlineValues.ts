@@ -1,7 +1,7 @@
 /** Converts between records with references and records with their values, as a saved run has them. */
-import * as Exits from "../Exits.ts"
-import * as Format from "../Format.ts"
-import type * as Values from "./Values.ts"
+import * as Exits from "./Exits.ts"
+import * as Format from "./Format.ts"
+import type * as Values from "../large/Values.ts"
 
 type Convert = (exit: Exits.Json) => Exits.Json
 

@@ -12,9 +12,9 @@ import * as Changes from "@dkv/shards/storage/Changes"
 import * as Codecs from "@dkv/shards/storage/encoding/Codecs"
 import * as State from "@dkv/shards/storage/encoding/State"
 import type { Address } from "@dkv/shards/storage/Layout"
-import { Actors } from "../ActorsService.ts"
-import * as Registrar from "../Registrar.ts"
-import type { Behaviour } from "./Instance.ts"
+import { Actors } from "./ActorsService.ts"
+import * as Registrar from "./Registrar.ts"
+import type { Behaviour } from "./host/Instance.ts"
 
 export type { Trouble } from "@dkv/shards/delivery/outbox/Troubles"
 

@@ -4,7 +4,7 @@
  *
  * A value without a pin and without a record at one revision stays so, unless its header changes:
  *
- * 1. A commit that brings a new reference needs a pin, and each pin is written with the header (`Uploads.ts`).
+ * 1. A commit that brings a new reference needs a pin, and each pin is written with the header (`large/Uploads.ts`).
  * 2. Any other commit copies a reference from a record that still exists then.
  */
 import { Client, type ClientError, Transaction } from "@dkv/client"
@@ -14,9 +14,9 @@ import { stepsOf } from "@dkv/shards/storage/Changes"
 import { type Entity, part, shardOf } from "@dkv/shards/storage/Layout"
 import * as Records from "@dkv/shards/storage/Records"
 import type { Store } from "@dkv/shards/storage/Store"
-import { idIn } from "../RunRequests.ts"
-import * as Undelivered from "../Undelivered.ts"
-import type { Header } from "./Uploads.ts"
+import { idIn } from "./RunRequests.ts"
+import * as Undelivered from "./Undelivered.ts"
+import type { Header } from "../large/Uploads.ts"
 
 /** By the key of a header, a condition that holds while a record that names its value is unchanged. It saves the next search. */
 export type Holders = Map<string, Transaction.Condition>
