@@ -187,7 +187,9 @@ export const make = (given: Parts): Engine => {
   const deferredDone = Effect.fnUntraced(
     function*(deferred: WaitSteps.Event, options: Parameters<Engine["deferredDone"]>[1]) {
       const { deferredName: name, executionId, workflowName } = options
-      const [address, exit] = [addressOf(workflowName, executionId), yield* Exits.encode(deferred, options.exit)]
+      const [address, given] = [addressOf(workflowName, executionId), yield* Exits.encode(deferred, options.exit)]
+      // A worker would repeat its job in vain, so the run gets the refusal.
+      const exit = name.startsWith(Format.jobPrefix) ? Exits.limited(given, "a job") : given
       // A replay compares the digests of events, and a stack changes with each deploy.
       yield* Emitting.send(parts, address, deferred, { name, exit: Exits.withStack(exit, undefined) })
     }

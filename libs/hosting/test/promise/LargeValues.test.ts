@@ -248,6 +248,18 @@ it("a saved run has them, and goes on in another store", async () => {
   expect(await other.execute(Report, payload)).toEqual(["p", "w", "s", "a", "b"].map(textOf).map(sumOf))
 })
 
+it("a schema that generates more than a record holds blocks its run", async () => {
+  const payload = z.object({ id: z.string(), rows: z.array(z.string().transform((row) => row + Math.random())) })
+  const Import = workflow("Import", { payload, key: ({ id }) => id, run: async (_, { rows }) => rows.length })
+  const { app } = await start({ workflows: [Import], strict: false })
+  await app.start(Import, { id: "a", rows: [textOf("a")] })
+  await app.skip(0)
+  expect(await app.workflows.show(Import, "a")).toMatchObject({
+    status: "blocked",
+    error: expect.stringContaining("generates other values at each reading in rows")
+  })
+})
+
 it("a request over HTTP may be large only if the program allows that", async () => {
   const { app } = await start({ workflows: [Echo], expose: [Echo] })
   const text = textOf("a")

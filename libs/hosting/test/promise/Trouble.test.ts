@@ -60,12 +60,14 @@ it("it gets a run that fails, and none that succeeds, is interrupted or is kille
   expect(troubles).toMatchObject([{ id: "fails", status: "failed", error: "declined", isDeclared: true }])
 })
 
-it("it gets a blocked run once, although that is replayed again and again", async () => {
+it("it gets a blocked run once, although each replay gives another reason", async () => {
   const withStep = (name: string) => flowOf(async (run) => (await run.step(name, () => 1), await run.wait(Go)))
   const { app, onTrouble, troubles } = await start({ workflows: [withStep("old")] })
   await app.start(withStep("old"), { id: "a" })
-  await app.deploy({ workflows: [withStep("new")], onTrouble })
-  await app.emit(withStep("new"), "a", Go)
+  let replays = 0
+  const Other = flowOf(async (run) => (await run.step(`new ${replays++}`, () => 1), await run.wait(Go)))
+  await app.deploy({ workflows: [Other], onTrouble })
+  await app.emit(Other, "a", Go)
   await app.skip("1 hour")
   expect(troubles).toMatchObject([{ id: "a", status: "blocked", error: expect.stringContaining(`"old"`) }])
 })

@@ -57,7 +57,7 @@ const behaviourOf = (sender: Sender, hook: Hook, context: Context.Context<never>
 
 /** The next attempt is a new message, so later reports do not wait for it. */
 const deliver = Effect.fnUntraced(
-  function*(sender: Sender, hook: Hook, address: Address, { failures, trouble }: Troubles.Report) {
+  function*(sender: Sender, hook: Hook, address: Address, { failedAt, failures, trouble }: Troubles.Report) {
     const exit = yield* Effect.exit(
       Effect.timeoutOrElse(Effect.suspend(() => hook(trouble)), {
         duration: Limits.troubleMillis,
@@ -67,13 +67,17 @@ const deliver = Effect.fnUntraced(
     if (Exit.isSuccess(exit)) return
     const message = `onTrouble has failed for the report that ${trouble.title}: ${reasonOf(exit.cause)}`
     const now = yield* Clock.currentTimeMillis
-    if (now - trouble.sinceMillis >= Limits.troubleRetryMillis) return yield* new NotReported({ message })
+    if (now - (failedAt ?? now) >= Limits.troubleRetryMillis) return yield* new NotReported({ message })
     yield* Warnings.warn(
       "a failed onTrouble",
       `${message}. It gets that report again`,
       Stacks.of(Cause.squash(exit.cause))
     )
     const pauseMillis = Math.min(Limits.tickMillis * 2 ** failures, Limits.troublePauseMillisMax)
-    Troubles.send(sender, (yield* Changes.current)!, address, { trouble, failures: failures + 1 }, now + pauseMillis)
+    Troubles.send(sender, (yield* Changes.current)!, address, {
+      trouble,
+      failures: failures + 1,
+      failedAt: failedAt ?? now
+    }, now + pauseMillis)
   }
 )

@@ -38,6 +38,15 @@ export const parse = <A>(body: Body, schema: Schemas.Standard<unknown, A> | unde
     !isDeepStrictEqual(value, other[name]) && Result.isSuccess(Result.try(() => ErrorValues.encode(value)))
   )
   const exit = Exits.success(ErrorValues.encode(Object.fromEntries(generated)))
+  const bytes = generated.length > 0 ? Buffer.byteLength(JSON.stringify(exit)) : 0
+  if (bytes > Limits.inlineBytesMax) {
+    throw new Error(
+      `its schema generates other values at each reading in ${
+        generated.map(([name]) => name).join(", ")
+      }. Those fields have ` +
+        `${bytes} bytes, and the limit is 1 MiB: generate the values with a default of the schema, or in a step`
+    )
+  }
   if (generated.length > 0) markers.push({ ...Format.payloadStep, startedAt: turn.at, isOptional: true, exit })
   return payload
 }

@@ -7,7 +7,7 @@ import { shown } from "@dkv/shards/base/ValueText"
 import type { Actors } from "../actors/ActorsService.ts"
 import * as TroubleHook from "../actors/TroubleHook.ts"
 
-/** `signal` is aborted after 30 seconds, and when the runner stops. */
+/** `signal` is aborted after 30 seconds, and when a runner that stops has waited for it long enough. */
 export type OnTrouble = (trouble: TroubleHook.Trouble, options: { readonly signal: AbortSignal }) => unknown
 
 export const check = (hook: unknown): void => {

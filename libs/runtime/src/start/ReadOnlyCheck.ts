@@ -32,7 +32,7 @@ export const run = Effect.fnUntraced(function*(
   options: ServeOptions,
   { scratch, stored }: Clients
 ): Effect.fn.Return<Array<StoredCheck.Problem>, ActorsError | ClientError | Config.ConfigError, Scope.Scope> {
-  const { actors, layer, sharding, workflows } = options
+  const { actors, layer, onTrouble, sharding, workflows } = options
   const { prefix } = yield* QuotedVariables.withPrefix(stored, options, yield* Options.withVariables(options))
   const checked = yield* Effect.fromResult(Options.check({ prefix, sharding }, false))
   const store: Store = { client: stored, layout: new Layout(checked.prefix) }
@@ -48,7 +48,10 @@ export const run = Effect.fnUntraced(function*(
     Context.add(Client.Client, scratch),
     Context.add(FirstFields.Current, yield* FirstFields.load(store))
   )
-  return yield* Effect.provideContext(StoredCheck.checkIn(store, App.layerOf({ actors, layer, workflows })), services)
+  return yield* Effect.provideContext(
+    StoredCheck.checkIn(store, App.layerOf({ actors, layer, onTrouble, workflows })),
+    services
+  )
 })
 
 /** A check reads the variables as a runner does: as they are now, and without their quotes. */

@@ -53,6 +53,8 @@ export interface Place {
   readonly whileLoading: <A>(load: Effect.Effect<A>) => Effect.Effect<A>
   /** Waits until there is room for a journal of this size, and notes it. */
   readonly reserve: (bytes: number) => Effect.Effect<void>
+  /** Its journal has left the memory. */
+  readonly free: () => void
   /** Notes the size of its journal. Returns false if the run should free its memory. */
   readonly weigh: (bytes: number) => boolean
   /** Gives the place up during a wait, and takes one again after it. `wait` gets the number of blocked runs. */
@@ -94,6 +96,8 @@ export class OwnedRun {
   private unread: UnreadEvents | undefined
   /** One fiber at a time acts on the requests for a start. */
   private starting: Semaphore.Semaphore | undefined
+  /** For `waitForRoom`. */
+  private news: Signal | undefined
   private loadingEvents: Semaphore.Semaphore | undefined
   private isClosing = false
   private isHeld = false
@@ -161,6 +165,7 @@ export class OwnedRun {
   }
 
   onMessages(): void {
+    this.news?.raise()
     if (this.live !== undefined) this.loadEventsBeside()
     if (this.hasStarts && !this.isClosing) this.shared.fork(this.advanceStarts())
     if (this.live !== undefined) this.wake(this.live.loaded, this.live.pass, [])
@@ -199,6 +204,7 @@ export class OwnedRun {
   /** Lets the steps that work end, and starts no others. */
   close(): void {
     this.isClosing = true
+    this.news?.raise()
     this.live?.pass.input({ _tag: "Close" })
   }
 
@@ -286,7 +292,7 @@ export class OwnedRun {
       youth.leave()
       this.endSuspicion(Exit.isSuccess(exit) && !this.isClosing)
       this.dropAsleep()
-      this.place.weigh(0)
+      this.place.free()
       return Effect.void
     })
   }
@@ -432,6 +438,17 @@ export class OwnedRun {
     )
   }
 
+  /** Returns false if the run closes or is killed meanwhile. */
+  private waitForRoom(journal: Journal): Effect.Effect<boolean> {
+    const isKill = ({ created, record }: InboxEntry): boolean =>
+      record.key === control.kill && created > journal.revision
+    const news = this.news ??= new Signal()
+    const unwanted: Effect.Effect<boolean> = Effect.suspend(() =>
+      this.isClosing || this.messages.some(isKill) ? Effect.succeed(false) : Effect.andThen(news.wait, unwanted)
+    )
+    return Effect.raceFirst(Effect.as(this.place.reserve(journal.weight), true), unwanted)
+  }
+
   private keepUnread({ unread }: Journal): void {
     if (unread.isWorthKeeping) this.unread = unread
   }
@@ -448,7 +465,7 @@ export class OwnedRun {
     }
     // A kill needs no value.
     if (!journal.large.every(Values.isLoaded) && (!events.has(control.kill) || events.has(control.restart))) {
-      yield* this.place.reserve(journal.weight)
+      if (!(yield* this.waitForRoom(journal))) return
       yield* persistently("read a large value")(
         Values.load(shared.store, this.address, journal.large, journal.revision)
       )

@@ -160,7 +160,10 @@ export const block = Effect.fnUntraced(function*(run: Loaded, why: string, stack
     yield* releaseTickets(run)
     yield* writer.commit((changes) => {
       rows.setStatus(changes, { status: "blocked", since, reason, stack })
-      RunTroubles.report(run, changes, { status: "blocked", error: reason, stack, sinceMillis: since })
+      // The reason may be another one in each replay.
+      if (head?.status !== "blocked") {
+        RunTroubles.report(run, changes, { status: "blocked", error: reason, stack, sinceMillis: since })
+      }
     })
   }
   yield* reportBlocked(run.journal, reason, isNew, stack)

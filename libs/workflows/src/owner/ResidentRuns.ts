@@ -2,8 +2,9 @@
  * The runs in the memory of a runner. Each type of workflow has places of its own, apart from those of actors. So a pile of runs never
  * keeps out the actors or the children that it needs. A run that waits, or is blocked, has no place.
  */
+import { LoadQueue } from "./LoadQueue.ts"
 import { Unseen } from "../journal/StartBatches.ts"
-import { type Duration, Effect, type Fiber, Latch, Scope, Semaphore } from "effect"
+import { type Duration, Effect, type Fiber, Scope, Semaphore } from "effect"
 import type { InboxEntry } from "@dkv/shards/delivery/inbox/Mailboxes"
 import * as Limits from "@dkv/shards/base/Limits"
 import type { HeldLock } from "@dkv/shards/placement/ShardLocks"
@@ -49,15 +50,15 @@ export class ResidentRuns {
   private readonly staying = new Map<OwnedRun, Fiber.Fiber<void>>()
   private readonly definitions = new Map<string, Definition>()
   private readonly shards = new Map<string, Shard>()
-  /** By type: the places in use, the bytes of their journals, and the blocked runs that wait for one. */
-  private readonly types = new Map<string, { used: number; bytes: number; readonly returning: Set<() => void> }>()
+  /** By type: the places in use, the runs with large values, and the blocked runs that wait for one. */
+  private readonly types = new Map<string,
+    { used: number; readonly loads: LoadQueue; readonly returning: Set<() => void> }>()
   /** The mailboxes that have a run. One may close and open again before its run has ended. */
   private readonly busy = new Map<string, OwnedRun>()
   private readonly shared: RunServices & Setting
   /** The journals of the runs that work, and the runs that load one. */
   private bytes = 0
   private loads = 0
-  private readonly hasShrunk = Latch.makeUnsafe()
 
   constructor(setting: Setting) {
     this.shared = {
@@ -108,7 +109,7 @@ export class ResidentRuns {
     if (holds.isHeld(address.entityType)) return false
     const shard = this.shards.get(mailbox.shard.name)
     if (!this.types.has(address.entityType)) {
-      this.types.set(address.entityType, { used: 0, bytes: 0, returning: new Set() })
+      this.types.set(address.entityType, { used: 0, loads: new LoadQueue(), returning: new Set() })
     }
     const type = this.types.get(address.entityType)!
     // Each type can always have one run, because the others may wait for it.
@@ -152,22 +153,20 @@ export class ResidentRuns {
       })
     let weight = 0
     const weigh = (bytes: number): boolean => {
-      const growth = bytes - weight
+      this.bytes += bytes - weight
       weight = bytes
-      this.bytes += growth
-      type.bytes += growth
-      if (growth < 0) this.hasShrunk.openUnsafe()
       return type.used <= 1 || this.bytes < 2 * this.shared.mailboxes.budget.workingBytesMax
     }
     const reserve: Place["reserve"] = (bytes) =>
       Effect.suspend(() => {
         weigh(0)
-        const hasRoom = type.bytes === 0 || this.bytes + bytes <= this.shared.mailboxes.budget.workingBytesMax
-        if (hasRoom) weigh(bytes)
-        else this.hasShrunk.closeUnsafe()
-        return hasRoom ? Effect.void : Effect.andThen(this.hasShrunk.await, reserve(bytes))
+        return type.loads.enter(place, () => this.bytes + bytes <= mailboxes.budget.workingBytesMax, () => weigh(bytes))
       })
-    const place = { isCrowded, leaveFor, reserve, weigh, whileLoading }
+    const free = (): void => {
+      weigh(0)
+      type.loads.leave(place)
+    }
+    const place: Place = { free, isCrowded, leaveFor, reserve, weigh, whileLoading }
     const run = new OwnedRun(this.shared, shard, mailbox, address, place)
     setPlace(true)
     this.size++

@@ -25,7 +25,7 @@ export const report = ({ journal, shared: { sender } }: Run, changes: Changes, s
   const start = journal.start!
   const { address, requestId } = start.envelope
   // A blocked run has no reply. It is replayed again and again, and may run for a moment each time.
-  const place = [requestId, journal.head?.generation ?? 0, journal.entries.size, stop.error]
+  const place = [requestId, journal.head?.generation ?? 0, journal.entries.size]
   Troubles.report(sender, changes, address, {
     isDeclared: false,
     ...stop,

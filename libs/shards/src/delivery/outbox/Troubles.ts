@@ -38,6 +38,8 @@ export interface Report {
   readonly trouble: Trouble
   /** The calls of the hook that have failed. */
   readonly failures: number
+  /** The time of the first of them. */
+  readonly failedAt?: number
 }
 
 /** Adds a report to a commit. It lies in the shard of its subject, so the same runner usually takes it. */
