@@ -7,6 +7,7 @@ export {
   DurableStream,
   IdempotencyError,
   PayloadError,
+  Schedules,
   Workflows
 } from "@dkv/runtime"
 export * as Actors from "./Actors.ts"

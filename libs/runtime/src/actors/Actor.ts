@@ -26,8 +26,8 @@
  */
 import * as ActorSteps from "@dkv/workflows/steps/ActorSteps"
 import { Client, type ClientError } from "@dkv/client"
-import { Effect, Layer, Option, Schedule, Stream } from "effect"
-import type { DateTime, Duration, Schema, Scope } from "effect"
+import { DateTime, Effect, Layer, Option, Schedule, Stream } from "effect"
+import type { Duration, Schema, Scope } from "effect"
 import type { Sharding } from "effect/cluster"
 import { type Rpc, RpcSchema } from "effect/rpc"
 import type { ActorError } from "@dkv/shards/base/errors/ActorError"
@@ -93,6 +93,8 @@ export interface Self<A, Calls extends Rpc.Any> {
 export interface Timers<Calls extends Rpc.Any> {
   /** An actor has one timer of each name. Setting it replaces the earlier one, even if that is due, unless it repeats and is unchanged. */
   readonly timer: (name: string) => Timer<Calls>
+  /** When the timer or the delayed message of this handler was due. After an outage, that may be long ago. */
+  readonly due: Effect.Effect<Option.Option<DateTime.Utc>>
 }
 
 export interface Timer<Calls extends Rpc.Any> {
@@ -249,7 +251,8 @@ export const make = <S extends Schema.Top, const Calls extends Rpc.Any>(
         (target, payload, options?: ActorClient.SendOptions) =>
           send({ ...target, isTimer: true }, payload, { ...options, delay })
       ),
-    timer: (name) => timerOf(instance, name)
+    timer: (name) => timerOf(instance, name),
+    due
   })
 
   const toLayer: Actor<S, Calls, Timers<Calls>>["toLayer"] = (
@@ -348,6 +351,11 @@ const send = (target: ActorClient.Target, payload: unknown, options?: ActorClien
     options,
     ActorClient.dieOfUsedKey(ActorClient.send(target, payload, options))
   )
+
+const due: Timers<never>["due"] = Effect.map(
+  Effect.service(Changes.Current),
+  (changes) => Option.map(Option.fromUndefinedOr(changes?.handler?.dueMillis), DateTime.makeUnsafe)
+)
 
 /** The commit cancels all timers but those that the handler sets from now on. */
 const forgetTimers: Effect.Effect<void> = Effect.map(Changes.current, (changes) => {

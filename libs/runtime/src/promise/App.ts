@@ -24,6 +24,9 @@ import * as Subscriptions from "../admin/Subscriptions.ts"
 import * as DurableStream from "../DurableStream.ts"
 import * as Copies from "./checks/Copies.ts"
 import * as DefinitionChecks from "./checks/DefinitionChecks.ts"
+import type { ScheduleType } from "./Schedule.ts"
+import * as ScheduleAdmin from "../admin/schedules/ScheduleAdmin.ts"
+import * as ScheduleLayers from "../schedules/Layers.ts"
 import type { StreamType } from "./Stream.ts"
 import * as OpenTelemetry from "@dkv/shards/base/OpenTelemetry"
 import * as CallerIdentity from "../actors/CallerIdentity.ts"
@@ -56,6 +59,8 @@ type Exposed =
 export interface Program {
   readonly actors?: ReadonlyArray<Caller.ActorType> | undefined
   readonly workflows?: ReadonlyArray<Caller.WorkflowType> | undefined
+  /** All schedules of the program. A deploy removes a stored one that is not listed. */
+  readonly schedules?: ReadonlyArray<ScheduleType> | undefined
   /** What can be reached over HTTP. */
   readonly expose?: ReadonlyArray<Exposed> | undefined
   /** Actors and workflows that are written with Effect. */
@@ -97,6 +102,19 @@ export interface Additions {
    * runner, and a process that only calls needs a runner that is up.
    */
   readonly isReady: () => boolean
+  /** Lists and controls schedules. An `AdminError` has the `reason` `NotFound`, `Invalid` or `Refused`. */
+  readonly schedules: {
+    readonly list: (options?: Paging) => Promise<Page<ScheduleAdmin.Schedule>>
+    readonly show: (schedule: string | ScheduleType) => Promise<ScheduleAdmin.Schedule>
+    readonly pause: (schedule: string | ScheduleType) => Promise<ScheduleAdmin.Schedule>
+    readonly resume: (schedule: string | ScheduleType) => Promise<ScheduleAdmin.Schedule>
+    readonly trigger: (schedule: string | ScheduleType) => Promise<ScheduleAdmin.Triggered>
+    readonly backfill: (
+      schedule: string | ScheduleType,
+      options: ScheduleAdmin.Backfill
+    ) => Promise<ScheduleAdmin.Backfilled>
+    readonly cancel: (schedule: string | ScheduleType) => Promise<ScheduleAdmin.Schedule>
+  }
   /** Calls, sends and starts in the name of a user. The handler or the run gets that as its `caller`. */
   readonly as: (user: string) => Caller.Caller
   /** The status and the labels of a run: now, and after each change. It ends with the run. */
@@ -119,27 +137,40 @@ export interface App extends Calls, AsyncDisposable {
   readonly close: () => Promise<void>
 }
 
-export const check = ({ actors = [], expose = [], onTrouble, workflows = [] }: Program): void => {
+export const check = (
+  { actors = [], expose = [], layer, onTrouble, schedules = [], workflows = [] }: Program
+): void => {
   Trouble.check(onTrouble)
   DefinitionLists.check("actors", actors, "layer")
   DefinitionLists.check("workflows", workflows, "layer")
   for (const list of [actors, workflows]) if (Array.isArray(list)) list.forEach(Copies.check)
   DefinitionLists.check("expose", expose, "effect", "actor", "workflow")
+  DefinitionLists.check("schedules", schedules, "workflow")
+  // The workflow may be part of `layer`, and any other iterable may give its entries only once.
+  if (layer !== undefined || !Array.isArray(schedules) || !Array.isArray(workflows)) return
+  const names = new Set(workflows.map(({ effect }: Caller.WorkflowType) => effect._tag))
+  const lone: ScheduleType | undefined = schedules.find(({ workflow }: ScheduleType) => !names.has(workflow))
+  if (lone === undefined) return
+  throw new ActorsError({
+    message:
+      `the schedule ${lone.name} starts the workflow ${lone.workflow}, which the program lacks: add it to workflows`
+  })
 }
 
 export const layerOf = (program: Program): Layer.Layer<never, never, Services> => {
   check(program)
-  const { actors = [], expose = [], layer = Layer.empty, workflows = [] } = program
-  return Layer.provide(
-    Exposing.expose(expose.map(exposedOf)),
-    Layer.provide(
-      Layer.mergeAll(Layer.orDie(layer), ...[...actors, ...workflows].map(({ layer }) => layer)),
-      [
-        Layer.effectDiscard(RenamedActors.check([...actors].map(({ effect }) => effect))),
-        Trouble.layerOf(program.onTrouble)
-      ]
-    )
+  const { actors = [], expose = [], layer = Layer.empty, schedules = [], workflows = [] } = program
+  const definitions = [...actors, ...workflows, ...schedules]
+  const code = Layer.provide(
+    Layer.mergeAll(Layer.orDie(layer), ...definitions.map(({ layer }) => layer)),
+    [
+      Layer.effectDiscard(RenamedActors.check([...actors].map(({ effect }) => effect))),
+      Trouble.layerOf(program.onTrouble)
+    ]
   )
+  // A program that only calls may share its runtime with one that has schedules, as in a test.
+  const runsNothing = definitions.length === 0 && program.layer === undefined
+  return Layer.provide(Exposing.expose(expose.map(exposedOf)), runsNothing ? code : ScheduleLayers.ofProgram(code))
 }
 
 const exposedOf = (given: Exposed): Exposing.Exposed => {
@@ -281,6 +312,10 @@ export const appOf = (
       { ...RunAdmin },
       (operation) => (first?: unknown, ...others: ReadonlyArray<unknown>) =>
         perform<never>(Reflect.apply(operation, undefined, [Caller.inner(first), ...others]))
+    ),
+    schedules: Record.map(
+      { ...ScheduleAdmin },
+      (operation) => (...given: ReadonlyArray<unknown>) => perform<never>(Reflect.apply(operation, undefined, given))
     ),
     fetch: (request, options) =>
       (handler ??= perform(Effect.setContext(Handler.handler, context))).then((serve) => serve(request, options))

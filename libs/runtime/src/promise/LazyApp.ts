@@ -3,6 +3,7 @@
 import { Record } from "effect"
 import * as CallerIdentity from "../actors/CallerIdentity.ts"
 import * as RunAdmin from "../admin/runs/RunAdmin.ts"
+import * as ScheduleAdmin from "../admin/schedules/ScheduleAdmin.ts"
 import { type Application, closedError, type Opened } from "./App.ts"
 import type { Perform } from "./Bridge.ts"
 import * as Caller from "./Caller.ts"
@@ -34,6 +35,11 @@ export const make = (open: () => Promise<Opened>): Application => {
       { ...RunAdmin },
       (_, name) => async (...given: ReadonlyArray<unknown>) =>
         Reflect.apply((await opened()).app.workflows[name], undefined, given) as never
+    ),
+    schedules: Record.map(
+      { ...ScheduleAdmin },
+      (_, name) => async (...given: ReadonlyArray<unknown>) =>
+        Reflect.apply((await opened()).app.schedules[name], undefined, given) as never
     ),
     fetch: async (request, options) => (await opened()).app.fetch(request, options),
     close,

@@ -35,6 +35,8 @@ export interface Self<State> extends Omit<Caller.Caller, "execute" | "state"> {
 export interface ActorSelf<State> extends Self<State> {
   /** The user who has called. The name comes from `authorize`, from `app.as`, or from the login at a member. */
   readonly caller: string | undefined
+  /** When the timer or the delayed message of this handler was due. After an outage, that may be long ago. */
+  readonly due: Date | undefined
   /** Appends to a stream of this actor, in the commit of the handler. */
   readonly append: Append
   readonly timer: <D extends Caller.ActorType>(actor: D, name: string) => TextTimer<Caller.Methods<D, "send">>
@@ -115,6 +117,11 @@ class Turn implements ActorSelf<unknown> {
 
   get caller(): string | undefined {
     return Context.get(this.#bridge.context(), Changes.Current)?.handler?.caller
+  }
+
+  get due(): Date | undefined {
+    const millis = Context.get(this.#bridge.context(), Changes.Current)?.handler?.dueMillis
+    return millis === undefined ? undefined : new Date(millis)
   }
 
   get signal(): AbortSignal {

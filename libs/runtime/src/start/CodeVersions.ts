@@ -5,10 +5,13 @@
 import type { Program } from "../promise/App.ts"
 
 /** The definitions of a program, by their kind and name. */
-export const definitionsOf = ({ actors = [], layer, workflows = [] }: Program): ReadonlyMap<string, object> =>
+export const definitionsOf = (
+  { actors = [], layer, schedules = [], workflows = [] }: Program
+): ReadonlyMap<string, object> =>
   new Map<string, object>([
     ...actors.map((one) => [`actor ${one.effect.name}`, one] as const),
     ...workflows.map((one) => [`workflow ${one.effect._tag}`, one] as const),
+    ...schedules.map((one) => [`schedule ${one.name}`, one] as const),
     ...layer === undefined ? [] : [["layer", layer] as const]
   ])
 

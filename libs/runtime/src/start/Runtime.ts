@@ -60,6 +60,9 @@ import type { Store } from "@dkv/shards/storage/Store"
 import * as Warnings from "@dkv/shards/base/Warnings"
 import * as Engine from "@dkv/workflows/Engine"
 import * as Format from "@dkv/workflows/journal/Format"
+import * as Deploys from "../schedules/Deploys.ts"
+import * as ScheduleActor from "../schedules/ScheduleActor.ts"
+import * as StoredSchedules from "../schedules/StoredSchedules.ts"
 import * as Takeover from "../takeover/Takeover.ts"
 
 export { Actors, type Services }
@@ -115,6 +118,7 @@ export const makeStores = Effect.fnUntraced(
     return {
       sender,
       host,
+      holds,
       ownTimes,
       ready: Readiness.wait(owners, session, takeover, locks, sharding),
       store,
@@ -150,12 +154,9 @@ export const make = Effect.fnUntraced(function*(
     const { group, id } = own.getShardId(EntityId.make(run.executionId), run.shardGroup ?? "default")
     return { shardId: { group, id }, ...Format.entityOf(run) }
   }
+  const stores = yield* Effect.provideContext(makeStores(options, addressOf, clock), base)
   const { commits, fences, host, inbox, messages, ownTimes, ready, runners, secret, sender, session, store, takeover } =
-    yield* Effect
-      .provideContext(
-        makeStores(options, addressOf, clock),
-        base
-      )
+    stores
   inbox.share(host)
   const access = { store, commits, nextId: sender.nextId }
   const calls = CallServer.make(sender.store, host, options.leaseMillis, inbox.mailboxes.budget.heldCallBytesMax)
@@ -208,8 +209,22 @@ export const make = Effect.fnUntraced(function*(
       Context.add(Entity.CurrentRunnerAddress, Option.getOrThrow(options.sharding.runnerAddress)),
       Context.add(References.CurrentLogAnnotations, {})
     )
-  if (options.runner !== undefined) {
-    host.replace(Undelivered.type, Redelivery.behaviour(access, contextFor(Context.empty())))
+  const { assignedShardGroups, availableShardGroups } = options.sharding
+  const schedules = takeover && (yield* Deploys.make({
+    store: sender.store,
+    permit: takeover,
+    nextId: sender.nextId,
+    groups: assignedShardGroups,
+    shardOf: (name) => {
+      const { group, id } = own.getShardId(EntityId.make(name), availableShardGroups.toSorted()[0]!)
+      return { group, id }
+    }
+  }))
+  if (schedules !== undefined) {
+    const context = contextFor(Context.empty())
+    const parts = { ...access, ...schedules, sender, holds: stores.holds, addressOf, stamp: secrets.stamp }
+    host.replace(Undelivered.type, Redelivery.behaviour(access, context))
+    host.replace(StoredSchedules.type, ScheduleActor.behaviour(parts, context))
   }
   /** `Sharding` begins to hand its shards over when the scope of an entity closes. That comes first, so the shards of a type move in order. */
   const handOverAtClose = (type: string) => own.registerEntity(Entity.make(`dkv/${type}`, []), Effect.succeed({}))
@@ -273,6 +288,7 @@ export const make = Effect.fnUntraced(function*(
       closed,
       isReady: () => Readiness.isReady(sender.owners, session, isReached),
       isRunner: options.runner !== undefined,
+      schedules,
       exposed: yield* Target.local(store),
       sentTo: new Map()
     })

@@ -32,6 +32,7 @@ export interface ConnectOptions extends StoreLocation.RemoteOptions, Pick<ServeO
 export const fields: Readonly<Record<keyof ServeOptions, true>> = {
   actors: true,
   workflows: true,
+  schedules: true,
   expose: true,
   layer: true,
   onTrouble: true,
@@ -48,7 +49,17 @@ const start = async (options: ServeOptions, openMember: Durable.OpenMember): Pro
   const vite = FrameworkDetection.viteOfCaller()
   const mayReload = vite !== undefined || FrameworkDetection.isNextServer()
   await Effect.runPromise(StoreLocation.check(options, fields))
-  const { actors = [], expose, handleSignals = true, layer, logger, onTrouble, workflows = [], ...durable } = options
+  const {
+    actors = [],
+    expose,
+    handleSignals = true,
+    layer,
+    logger,
+    onTrouble,
+    schedules = [],
+    workflows = [],
+    ...durable
+  } = options
   // Such a runner would take shards, and block their messages.
   if (actors.length === 0 && workflows.length === 0 && layer === undefined) {
     throw new ActorsError({
@@ -58,7 +69,14 @@ const start = async (options: ServeOptions, openMember: Durable.OpenMember): Pro
   const handlesSignals = isOn("handleSignals", handleSignals)
   App.check(options)
   // A program without a compiler may give any iterable, such as a `Set`.
-  const program = { actors: [...actors], expose: expose && [...expose], layer, onTrouble, workflows: [...workflows] }
+  const program = {
+    actors: [...actors],
+    expose: expose && [...expose],
+    layer,
+    onTrouble,
+    schedules: [...schedules],
+    workflows: [...workflows]
+  }
   if (FrameworkDetection.isNextBuild()) return LazyApp.make(() => openInBuild(options))
   const store = await storeOf(durable)
   const open = async (): Promise<App.Opened> => {

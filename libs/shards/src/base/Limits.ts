@@ -525,6 +525,40 @@ export const unreadEvents: ReadonlyArray<{ readonly bytesMax: number; readonly c
   { bytesMax: valueBytesMax + inlineBytesMax, countMax: 8 }
 ]
 
+/** The schedules of a program, and the characters of a name. A runner lists all in one value. More are refused, as is a longer interval. */
+export const schedulesMax = 5000
+export const scheduleNameLengthMax = 128
+export const scheduleIntervalMillisMax: number = 3660 * 24 * 3_600_000
+
+/** The payload of a schedule is written again at each of its starts. A larger one is refused. */
+export const schedulePayloadBytesMax = 4096
+
+/** The runs that one schedule starts in a second. Further times wait. */
+export const scheduleStartsPerSecond = 10
+
+/** With `missed: "none"`, a time that is later than this is left out. */
+export const scheduleLateMillis = 60_000
+
+/** While a time waits, its schedule looks at the last run after a quarter of that run's age, within these bounds. */
+export const schedulePollMillisMin = 100
+export const schedulePollMillisMax: number = 10 * 60_000
+
+/** The separate periods in which a schedule has run. It forgets the oldest, and then refuses a backfill of them that is not forced. */
+export const schedulePeriodsMax = 100
+
+/** The separate periods that wait in the backfills of a schedule, and in its backlog. `Progress.ts` says what happens beyond. */
+export const scheduleBatchesMax = 128
+
+/** The times in the period of one backfill, and the triggers that wait. More are refused. */
+export const backfillTimesMax = 20_000
+export const scheduleTriggersMax = 100
+
+/** The start of a program waits so long until its schedules are stored. After that, they are stored in the background. */
+export const scheduleDeclareMillis = 10_000
+
+/** A removed schedule keeps its record at least so long. */
+export const removedScheduleMillis: number = 90 * 24 * 3_600_000
+
 /** The streams of one actor or run. */
 export const streamsMax = 16
 

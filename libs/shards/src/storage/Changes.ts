@@ -48,6 +48,8 @@ export interface Source extends Pick<Finished, "step" | "heldBy"> {
 export interface Handler {
   readonly address: Entity
   readonly caller?: string | undefined
+  /** When its timer or its delayed message was due. */
+  readonly dueMillis?: number | undefined
   /** A call without a key has none. */
   readonly source?: (() => Source) | undefined
   /** An operator has retried its failed message. */

@@ -64,6 +64,9 @@ export class Layout {
   readonly holdOfAll: string
   readonly allLarge: string
   readonly allParts: string
+  readonly schedules: string
+  /** The schedules that each runner has in its code. */
+  readonly declarations: string
 
   constructor(prefix: string) {
     this.prefix = prefix
@@ -97,6 +100,8 @@ export class Layout {
     this.holdOfAll = `${prefix}hold/all`
     this.allLarge = `${prefix}large/`
     this.allParts = `${prefix}part/`
+    this.schedules = `${prefix}schedule/`
+    this.declarations = `${prefix}declared/`
   }
 
   /** All that the owner of a shard watches. */
@@ -172,6 +177,10 @@ export class Layout {
 
   hold(name: string): string {
     return `${this.holds}workflow/${part(name)}`
+  }
+
+  schedule(name: string): string {
+    return this.schedules + part(name)
   }
 
   state(entity: Entity): string {

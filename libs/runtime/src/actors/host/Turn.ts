@@ -64,6 +64,7 @@ const collect = Effect.fnUntraced(function*(setting: Setting, job: Job): Effect.
   const changes = new Changes.Changes(undefined, {
     address,
     caller: job.message.caller,
+    dueMillis: job._tag === "Sent" ? job.entry.record.deliverAt : undefined,
     source: job._tag === "Call" && job.message.key === undefined
       ? undefined
       : () => KeyedResults.sourceOf(sender.store.layout, address, job),

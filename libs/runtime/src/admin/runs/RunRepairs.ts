@@ -140,7 +140,7 @@ const each = (
 }
 
 /** The id of a request must be unique, so a process without one takes a machine id as any caller does. */
-const withIds = Effect.fnUntraced(
+export const withIds = Effect.fnUntraced(
   function*<A>(operator: Operator, use: (nextId: () => string) => Effect.Effect<A, Failure>) {
     if (operator.nextId !== undefined) return yield* use(operator.nextId)
     const generator = yield* Snowflake.makeGenerator

@@ -15,6 +15,8 @@ export const check = (name: string, list: unknown, ...fields: ReadonlyArray<stri
   if (index < 0) return
   const remedy = list[index] === undefined
     ? "check its import"
+    : name === "schedules"
+    ? "give what schedule has returned. One that is written with Effect belongs in layer"
     : "give what actor, workflow, event or stream has returned. Handlers that are written with Effect belong in layer"
   throw new ActorsError({
     message: `entry ${index + 1} of ${name} is ${shown(list[index])}, and no definition: ${remedy}`

@@ -19,11 +19,14 @@ export const read = (expression: string, timeZone: string, now: number): Stored 
 }
 
 /** When the clocks go back, an hour comes twice. A schedule for all hours runs in both, and any other only in the first. */
-export const next = (stored: Stored, after: number): number => {
+export const nextOf = (stored: Stored): (after: number) => number => {
   const once = Cron.parseUnsafe(...stored)
   const isHourly = once.hours.size === 0 || once.hours.size === 24
-  return Cron.next(isHourly ? Cron.parseUnsafe(...stored, { onDstOverlap: "both" }) : once, after).getTime()
+  const cron = isHourly ? Cron.parseUnsafe(...stored, { onDstOverlap: "both" }) : once
+  return (after) => Cron.next(cron, after).getTime()
 }
+
+export const next = (stored: Stored, after: number): number => nextOf(stored)(after)
 
 const form = `write minute, hour, day, month and weekday, such as "30 9 * * MON-FRI", or a name such as "@daily"`
 

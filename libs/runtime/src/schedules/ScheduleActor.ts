@@ -1,0 +1,120 @@
+/**
+ * The actor that starts the runs of one schedule. Each runner has it. The starts, the progress and the next timer are one commit, so a
+ * crash leaves no gap and no repeat. It has no state besides the key of its schedule, so a surplus message does no harm.
+ */
+import { Clock, type Context, Effect, Option, Schema } from "effect"
+import { Rpc } from "effect/rpc"
+import * as Limits from "@dkv/shards/base/Limits"
+import { afterDefects, patiently, untilAnswered } from "@dkv/shards/base/Retries"
+import * as NamedTimers from "@dkv/shards/delivery/outbox/NamedTimers"
+import type { Sender } from "@dkv/shards/delivery/outbox/Sender"
+import type { Holds } from "@dkv/shards/placement/Holds"
+import * as Changes from "@dkv/shards/storage/Changes"
+import * as Codecs from "@dkv/shards/storage/encoding/Codecs"
+import * as State from "@dkv/shards/storage/encoding/State"
+import { type Address, workflowTypes } from "@dkv/shards/storage/Layout"
+import * as Records from "@dkv/shards/storage/Records"
+import type { Store } from "@dkv/shards/storage/Store"
+import * as RunIds from "@dkv/workflows/body/RunIds"
+import * as FirstPayload from "@dkv/workflows/journal/FirstPayload"
+import * as Format from "@dkv/workflows/journal/Format"
+import * as RunRequests from "@dkv/workflows/journal/RunRequests"
+import * as StartRequests from "@dkv/workflows/starts/StartRequests"
+import type { Behaviour } from "../actors/host/Instance.ts"
+import { type Declared, type Definition, executionIdOf } from "./Definition.ts"
+import type { Last } from "./Progress.ts"
+import * as Starts from "./Starts.ts"
+import { type Stored, type } from "./StoredSchedules.ts"
+
+export interface Parts extends RunRequests.Access {
+  readonly sender: Sender
+  readonly holds: Holds
+  readonly addressOf: (run: Format.Reference) => Address
+  /** Gives a start its seed. */
+  readonly stamp: (start: Format.Row) => Format.Row
+  /** Whether a runner that is up has this definition. */
+  readonly isDeclared: (declared: Declared) => boolean
+}
+
+export const behaviour = (parts: Parts, context: Context.Context<never>): Behaviour => ({
+  name: type,
+  state: State.make<unknown>(type, { state: Schema.Null, initial: null }),
+  calls: new Map([["tick", Codecs.ofCall(Rpc.make("tick", { payload: Schema.Int }))]]),
+  build: ({ address }) => ({ tick: (waitedMillis) => tick(parts, address, waitedMillis as number) }),
+  context: RunIds.inOrder(context),
+  retry: afterDefects(undefined, undefined),
+  hasDeadLetters: false,
+  timeoutMillis: Infinity,
+  // A thousand schedules that wait must cost nothing.
+  idleMillis: Limits.tickMillis,
+  runsAhead: false
+})
+
+const timer = "next"
+
+/** @param waitedMillis the last pause of its wait for a runner that declares it, or 0 */
+const tick = Effect.fnUntraced(function*(parts: Parts, address: Address, waitedMillis: number) {
+  const { holds, sender, store } = parts
+  const changes = (yield* Changes.current)!
+  const wake = (deliverAt: number | undefined, input = 0): Effect.Effect<void> =>
+    deliverAt === undefined
+      ? NamedTimers.cancel(sender, changes, address, timer)
+      : NamedTimers.set(sender, changes, {
+        address,
+        deliverAt,
+        message: { name: "tick", input, timer: { name: timer } }
+      })
+  const key = store.layout.schedule(address.entityId)
+  const stored = Option.getOrUndefined(
+    Option.map(yield* changes.read(store.client, key), (value) => Records.decode<Stored>({ value }))
+  )
+  if (stored === undefined || stored.progress.removedAt !== undefined) return yield* wake(undefined)
+  const { definition, last } = stored.progress
+  // The time comes first: a run that works after it has also worked at it.
+  const now = Math.floor(yield* Clock.currentTimeMillis)
+  // After an outage, this timer fires before the new code has declared that the schedule is gone.
+  if (!parts.isDeclared(stored.progress)) {
+    const millis = Math.min(Math.max(2 * waitedMillis, Limits.schedulePollMillisMin), Limits.scheduleLateMillis)
+    return yield* wake(now + millis, millis)
+  }
+  const runs = workflowTypes + (last ?? definition).workflow
+  const { progress, starts, wakeAt } = Starts.choose(stored.progress, {
+    now,
+    isWorking: last !== undefined && definition.overlap !== "allow" && (yield* isWorking(store, last)),
+    heldUntil: holds.isHeld(runs) ? Infinity : holds.releasedAt(runs)
+  })
+  for (const one of starts) yield* start(parts, definition, one)
+  // In a full store, the tick then waits for space as any handler that sends.
+  changes.handler!.hasSent = starts.length > 0
+  if (progress !== stored.progress) changes.writes.set(key, Records.encode({ ...stored, progress } satisfies Stored))
+  yield* wake(wakeAt)
+})
+
+/** A forced start is first a request. That is read first, because the commit that deletes it begins the run. */
+const isWorking = Effect.fnUntraced(function*(store: Store, { key, workflow }: Last) {
+  const run = Format.entityOf({ workflowName: workflow, executionId: yield* executionIdOf(workflow, key) })
+  const requests = yield* patiently(
+    store.client.page({ prefix: store.layout.startRequests(run), limit: 1, keysOnly: true })
+  )
+  if (requests.kvs.length > 0) return true
+  const found = yield* patiently(RunRequests.find(store, run))
+  return found !== undefined && found.result?._tag !== "Complete"
+})
+
+/** The key and the payload follow from the time alone, so a repeat after a restore gets the same seed. */
+const start = Effect.fnUntraced(function*(
+  parts: Parts,
+  { group, payload, workflow }: Definition,
+  { due, isForced, key }: Starts.Start
+) {
+  const executionId = yield* executionIdOf(workflow, key)
+  const address = parts.addressOf({ workflowName: workflow, executionId, shardGroup: group })
+  const fields = { ...payload, key, due }
+  const row = parts.stamp({
+    ...Format.row(parts.nextId(), address, "run", "", fields),
+    ownKey: key,
+    digest: FirstPayload.digestOf(fields, fields)
+  })
+  if (isForced) yield* untilAnswered(StartRequests.send(parts, row, { ifExists: "rerun", event: undefined }))
+  else yield* RunRequests.start(parts, row)
+}, Effect.orDie)
