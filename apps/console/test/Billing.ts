@@ -1,6 +1,6 @@
 /** An application with its own member, and with bugs: in a step, in a body, in a handler, and in an earlier round. */
 // @effect-diagnostics asyncFunction:off
-import { actor, type Application, event, serve, workflow } from "@dkv/hosting/promise"
+import { actor, type Application, event, schedule, type Scheduled, serve, workflow } from "@dkv/hosting/promise"
 import { setTimeout } from "node:timers/promises"
 import { Box, Pallet, Patrol, Sale, Shelf } from "./Warehouse.ts"
 
@@ -52,12 +52,15 @@ const Ledger = actor("Ledger", {
   calls: { book: (self, invoice: Invoice) => self.state += addUpTheInvoice(invoice) }
 })
 
+const Closing = workflow("Closing", { key: ({ key }: Scheduled) => key, run: (run) => run.sleep("audit", "1 day") })
+
 /** The member and the runner need a port each. */
 export const open = (dataDirectory: string, [port, runnerPort]: ReadonlyArray<number>): Promise<Application> => {
   const ignore = (): void => {}
   return serve({
     actors: [Ledger, Shelf],
-    workflows: [Bill, Chat, Export, Patrol, Box, Pallet, Sale],
+    workflows: [Bill, Chat, Export, Patrol, Box, Pallet, Sale, Closing],
+    schedules: [schedule("year-end", { workflow: Closing, cron: "0 0 1 1 *", timeZone: "Europe/Zurich" })],
     expose: [{ actor: Shelf, calls: ["reserve"] }],
     dataDirectory,
     port,

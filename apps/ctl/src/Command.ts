@@ -41,6 +41,7 @@ const description = `Reads and writes the keys of a dkv cluster, and manages its
 export const groupSummaries = {
   actors: "Inspect and repair actors: runners, states, messages and timers",
   workflows: "Inspect, resume, interrupt and purge workflows",
+  schedules: "List, pause, trigger and backfill schedules",
   gossip: "Use the signed tree: key pairs, grants and values"
 } as const
 
@@ -48,7 +49,9 @@ type Services = Reach | Screen | Command.Environment | Command.CommandContext<"d
 
 type Group<Name extends string> = Command.Command<Name, never, unknown, unknown, Services>
 
-export const withGroups = (groups: readonly [Group<"actors">, Group<"workflows">, Group<"gossip">]) =>
+export const withGroups = (
+  groups: readonly [Group<"actors">, Group<"workflows">, Group<"schedules">, Group<"gossip">]
+) =>
   root.pipe(
     Command.withDescription(description),
     Command.withShortDescription("Read and write keys, manage members"),

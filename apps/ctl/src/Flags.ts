@@ -79,7 +79,7 @@ export const shared = {
       "endpoint",
       "HOST:PORT",
       `Client address of any member; repeat it, or separate by commas, to try several (default: ${defaultEndpoint}; ` +
-        `for status, actors and workflows, then an application at ${applicationEndpoint}; ` +
+        `for status, actors, workflows and schedules, then an application at ${applicationEndpoint}; ` +
         `for gossip a control address, default: $${gossipVariables.endpoint} or 127.0.0.1:9022)`
     ).pipe(Flag.withAlias("endpoints"), Flag.atLeast(1), Flag.map((texts) => texts.join(",")))
   ),

@@ -56,6 +56,7 @@ const commandFor = Effect.fnUntraced(function*(args: ReadonlyArray<string>) {
   return withGroups([
     yield* group("actors", () => import("./actors/ActorCommands.ts").then(({ actors }) => actors)),
     yield* group("workflows", () => import("./actors/WorkflowCommands.ts").then(({ workflows }) => workflows)),
+    yield* group("schedules", () => import("./actors/ScheduleCommands.ts").then(({ schedules }) => schedules)),
     yield* group("gossip", () => import("./gossip/Commands.ts").then(({ gossip }) => gossip))
   ])
 })

@@ -9,7 +9,7 @@ import { Context, Effect, FileSystem, Layer, Logger, Schema } from "effect"
 import { Rpc } from "effect/rpc"
 import { DurableDeferred, Workflow } from "effect/workflow"
 import { text } from "node:stream/consumers"
-import { Actor, Actors, DurableStream, Workflows } from "../src/index.ts"
+import { Actor, Actors, DurableStream, Schedules, Workflows } from "../src/index.ts"
 
 const start = Effect.fnUntraced(function*(layer: typeof DkvNode.layer | typeof DkvNode.layerWorker) {
   const dataDirectory = yield* (yield* FileSystem.FileSystem).makeTempDirectoryScoped()
@@ -279,3 +279,42 @@ it.live("a caller repeats an event, and follows a run and its stream through a m
       expect(document).toHaveProperty(reference!.split("/"))
     }
   }))
+
+it.live("schedules are listed and controlled, and a user who may only read changes none", () =>
+  Effect.gen(function*() {
+    const { client, ok, status } = yield* start(DkvNode.layer)
+    const Bill = Workflow.make("Bill", {
+      payload: { key: Schema.String, due: Schema.String },
+      idempotencyKey: ({ key }) => key
+    })
+    yield* Layer.merge(Bill.toLayer(() => Effect.void), Schedules.layer("yearly", { workflow: Bill, cron: "@yearly" }))
+      .pipe(
+        Layer.provide(Actors.layer({ address: `127.0.0.1:${yield* FreePorts.one}`, leaseTtl: "1 minute" })),
+        Layer.provide(Layer.succeed(Client.Client, client)),
+        Layer.build
+      )
+    yield* Effect.promise(async () => {
+      for (const user of ["root", "read", "readwrite"]) {
+        if (user !== "root") {
+          await ok("POST /v1/roles", { name: user })
+          await ok(`POST /v1/roles/${user}/grant`, { kind: user, prefix: "actors/" })
+        }
+        await ok("POST /v1/users", { name: user, password: "secret" })
+        await ok(`PUT /v1/users/${user}/roles/${user}`)
+      }
+      const [post, name] = ["POST /v1/actors/schedules/", "yearly"]
+      const period = { from: "2020-01-01", until: "2023-01-01" }
+      expect(await ok(`${post}backfill`, { name, ...period })).toEqual({ added: 3, skipped: 0 })
+      await expect.poll(() => ok("GET /v1/actors/schedules"), { timeout: 30_000 }).toMatchObject({
+        items: [{ name, cron: "0 0 1 1 *", last: { key: "yearly/2022-01-01T00:00:00Z", status: "completed" } }]
+      })
+      assert.strictEqual(await status("GET /v1/actors/schedule?name=daily"), 404)
+      assert.strictEqual(await status(`${post}backfill`, { name, from: "Monday" }), 400)
+      await ok("PATCH /v1/access", { enabled: true }, as("root"))
+      await ok("GET /v1/actors/schedule?name=yearly", undefined, as("read"))
+      for (const [verb, more] of Object.entries({ pause: {}, resume: {}, trigger: {}, backfill: period, cancel: {} })) {
+        assert.strictEqual(await status(post + verb, { name, ...more }, as("read")), 403, verb)
+        await ok(post + verb, { name, ...more }, as("readwrite"))
+      }
+    })
+  }).pipe(Effect.scoped, Effect.provide([NodeFileSystem.layer, Logger.layer([])])))

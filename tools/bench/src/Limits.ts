@@ -142,6 +142,9 @@ export const queueTimeFactor = 5
 export const smallLeaseKeys = 10
 export const largeLeaseKeys = 10_000
 
+/** Those of the row `idle-schedules`. */
+export const idleSchedules = 1000
+
 /** Watches of the row `idle-watches`, and how long they are idle while the memory is measured. */
 export const idleWatches = 1000
 export const idleWatchMillis = 20_000

@@ -78,6 +78,7 @@ export const rowNames = [
   "skip",
   "serve-memory",
   "footprint",
+  "idle-schedules",
   "console",
   "security",
   "grpc",

@@ -385,5 +385,26 @@ export const planted: ReadonlyArray<Planted> = [
     file: "libs/runtime/src/takeover/Decision.ts",
     find: `if (hasRunner) return { _tag: "Wait" }`,
     replace: `if (hasRunner) return { _tag: "Own" }`
+  },
+  {
+    name: "move a schedule past its missed times",
+    breaks: [rules.gap],
+    file: "libs/runtime/src/schedules/Starts.ts",
+    find: "{ ...progress, cursor: due }",
+    replace: "{ ...progress, cursor: now }"
+  },
+  {
+    name: "change a schedule, and drop its due times",
+    breaks: [rules.gap],
+    file: "libs/runtime/src/schedules/Progress.ts",
+    find: "isOwed ? joined : backlog",
+    replace: "isOwed && now < 0 ? joined : backlog"
+  },
+  {
+    name: "backfill the times that have run",
+    breaks: [rules.repeat],
+    file: "libs/runtime/src/schedules/Progress.ts",
+    find: "isForced ? [] : progress.ran",
+    replace: "isForced ? progress.ran : []"
   }
 ]

@@ -9,7 +9,7 @@ import * as Session from "../api/Session.ts"
 import { useStore } from "../api/Store.ts"
 import type { Answer, Me, Status } from "../api/Types.ts"
 import * as Limits from "../Limits.ts"
-import { ActorsPage, WorkflowsPage } from "../pages/actors/ActorsPage.tsx"
+import { ActorsPage, SchedulesPage, WorkflowsPage } from "../pages/actors/ActorsPage.tsx"
 import { ClusterPage } from "../pages/cluster/ClusterPage.tsx"
 import { CoordinationPage } from "../pages/coordination/CoordinationPage.tsx"
 import { GossipPage } from "../pages/gossip/GossipPage.tsx"
@@ -31,12 +31,13 @@ const pages = new Map<string, { readonly title: string; readonly View: (props: P
   ["coordination", { title: "Coordination", View: CoordinationPage }],
   ["actors", { title: "Actors", View: ActorsPage }],
   ["workflows", { title: "Workflows", View: WorkflowsPage }],
+  ["schedules", { title: "Schedules", View: SchedulesPage }],
   ["gossip", { title: "Gossip", View: GossipPage }],
   ["users", { title: "Users", View: UsersPage }]
 ])
 
 /** The links between these pages keep the prefix. */
-const isOfApplication = (page: string): boolean => page === "actors" || page === "workflows"
+const isOfApplication = (page: string): boolean => ["actors", "workflows", "schedules"].includes(page)
 
 const missing = {
   title: "Not found",
@@ -88,7 +89,12 @@ const Frame = (): JSX.Element => {
   useEffect(() => scrollTo(0, 0), [page, params.after, params.id, page === "actors" && params.view])
 
   const hasActors = applications.length > 0 || isOfApplication(page)
-  const isOffered: Readonly<Record<string, boolean>> = { actors: hasActors, workflows: hasActors, gossip: hasGossip }
+  const isOffered: Readonly<Record<string, boolean>> = {
+    actors: hasActors,
+    workflows: hasActors,
+    schedules: hasActors,
+    gossip: hasGossip
+  }
   const links = [...pages].filter(([name]) => name === page || (isOffered[name] ?? true))
     .map(([name, { title }]) => ({
       title,

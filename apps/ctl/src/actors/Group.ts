@@ -1,4 +1,4 @@
-/** What `dkvctl actors` and `dkvctl workflows` share: their flags, and how a command reaches an application. */
+/** What `dkvctl actors`, `workflows` and `schedules` share: their flags, and how a command reaches an application. */
 import { AdminError, Application, listDefault, listMax } from "@dkv/runtime/internal/admin"
 import type { Page, Store } from "@dkv/runtime/internal/admin"
 import { Config, Effect, Option } from "effect"

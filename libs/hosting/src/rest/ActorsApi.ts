@@ -103,6 +103,30 @@ const held = Struct({
   all: optional(Boolean, "In place of the name: all runs and timers")
 }).annotate({ examples: [{ name: "Order" }] })
 
+const Schedule = Struct({
+  name: String,
+  workflow: String,
+  cron: optionalKey(String),
+  timeZone: optionalKey(String),
+  everyMillis: optionalKey(Finite),
+  missed: Schema.Literals(["all", "latest", "none"]),
+  overlap: Schema.Literals(["wait", "skip", "allow"]),
+  pausedMillis: optional(Finite, "Since when it is paused"),
+  nextMillis: optional(Finite, "The next of its own times. One in the past waits. A paused schedule has none"),
+  last: optionalKey(Struct({
+    workflow: String,
+    key: String,
+    id: String,
+    dueMillis: Finite,
+    startedMillis: Finite,
+    cause: Schema.Literals(["schedule", "trigger", "backfill"]),
+    status: optional(Status, "Missing once the run is removed")
+  })),
+  waiting: Int.annotate({ description: "The times of backfills and triggers that have not started" })
+}).annotate({ identifier: "Schedule" })
+
+const scheduled = Struct({ prefix, name: Text }).annotate({ examples: [{ name: "nightly" }] })
+
 const Workflow = Struct({
   name: String,
   id: String,
@@ -410,6 +434,31 @@ export const group = HttpApiGroup.make("actors").add(
     .annotateMerge(
       about("End a hold", "With all, the holds of single workflows stay. The answer has the holds that are left.")
     ),
+  HttpApiEndpoint.get("schedules", "/actors/schedules", { query: paging, success: pageOf(Schedule), error })
+    .annotateMerge(about("List the schedules, with their last and next runs")),
+  HttpApiEndpoint.get("schedule", "/actors/schedule", { query: scheduled.fields, success: Schedule, error })
+    .annotateMerge(about("Show one schedule")),
+  HttpApiEndpoint.post("pauseSchedule", "/actors/schedules/pause", { payload: scheduled, success: Schedule, error })
+    .annotateMerge(about("Leave out the times of a schedule", "Its runs, triggers and backfills go on.")),
+  HttpApiEndpoint.post("resumeSchedule", "/actors/schedules/resume", { payload: scheduled, success: Schedule, error })
+    .annotateMerge(about("Let a schedule go on with its next time")),
+  HttpApiEndpoint.post("triggerSchedule", "/actors/schedules/trigger", {
+    payload: scheduled,
+    success: Struct({ workflow: String, key: String }),
+    error
+  }).annotateMerge(about("Add a run that is due now to a schedule")),
+  HttpApiEndpoint.post("backfillSchedule", "/actors/schedules/backfill", {
+    payload: Struct({
+      ...scheduled.fields,
+      from: String.annotate({ description: "The first time that counts, such as 2030-01-01T00:00+01:00" }),
+      until: optional(String, "The first time that does not count any more. Default: now"),
+      force: optional(Boolean, "Also start the times that have run")
+    }).annotate({ examples: [{ name: "nightly", from: "2030-01-01" }] }),
+    success: Struct({ added: Int, skipped: Int }),
+    error
+  }).annotateMerge(about("Start the times of a past period that have not run")),
+  HttpApiEndpoint.post("cancelSchedule", "/actors/schedules/cancel", { payload: scheduled, success: Schedule, error })
+    .annotateMerge(about("Drop the times of backfills and triggers that have not started")),
   ...action(
     "signal",
     ["Send an event to a run"],

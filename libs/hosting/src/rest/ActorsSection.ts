@@ -13,6 +13,8 @@ import {
   Purging,
   RunRepairs,
   SavedRun,
+  ScheduleActions,
+  ScheduleQueries,
   Search,
   Shards,
   Usage,
@@ -97,6 +99,11 @@ export const make = (gateways: Gateways.Gateways["Service"]): RestSection.Sectio
           ? Effect.fail(AdminError.of("Invalid", "give either the name of a workflow, or all: true"))
           : Effect.map(change(store, name), (holds) => ({ holds })))
 
+  const onSchedule =
+    <A>(action: (store: Store, name: string) => Effect.Effect<A, Application.Failure>) =>
+    (request: Posted<{ readonly name: string }>) =>
+      inApplication(request, request.payload, (store, { name }) => action(store, name))
+
   return RestSection.make(group)({
     applications: (request) =>
       ApplicationSearch.candidates(request.calls).pipe(
@@ -174,6 +181,19 @@ export const make = (gateways: Gateways.Gateways["Service"]): RestSection.Sectio
     holds: (request) => Effect.map(inApplication(request, request.query, RunHolds.list), (holds) => ({ holds })),
     hold: changeHold(RunHolds.hold),
     release: changeHold(RunHolds.release),
+    schedules: (request) => inApplication(request, request.query, ScheduleQueries.list),
+    schedule: (request) =>
+      inApplication(request, request.query, (store, { name }) => ScheduleQueries.show(store, name)),
+    pauseSchedule: onSchedule(ScheduleActions.pause),
+    resumeSchedule: onSchedule(ScheduleActions.resume),
+    triggerSchedule: onSchedule(ScheduleActions.trigger),
+    backfillSchedule: (request) =>
+      inApplication(
+        request,
+        request.payload,
+        (store, { force, from, name, until }) => ScheduleActions.backfill(store, name, { from, until, force })
+      ),
+    cancelSchedule: onSchedule(ScheduleActions.cancel),
     signal: (request) => one(request, { ...request.payload, action: "signal" }),
     signalAll: (request) => many(request, { ...request.payload, action: "signal" }),
     resume: (request) => one(request, { action: "resume" }),

@@ -6,7 +6,7 @@ import { Effect, Layer } from "effect"
 import { Singleton } from "effect/cluster"
 import { existsSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
-import { actor, type Application, event, serve, workflow } from "../../src/promise.ts"
+import { actor, type Application, event, schedule, type Scheduled, serve, workflow } from "../../src/promise.ts"
 
 vi.setConfig({ hookTimeout: 300_000, testTimeout: 300_000 })
 
@@ -56,6 +56,28 @@ it("a working step ends with its old code, and its run goes on with the new", as
   await app.emit(Flow, "working", Go)
   ended.resolve()
   expect(await result).toEqual(["old", "new"])
+})
+
+it("a reload changes and removes a schedule, and a repeated old call does not bring it back", async () => {
+  const withSchedule = (cron: string) => {
+    const Report = workflow("Report", { key: ({ key }: Scheduled) => key, run: async () => {} })
+    return {
+      ...load(cron).options,
+      workflows: [Flow, Report],
+      schedules: [schedule("report", { workflow: Report, cron })]
+    }
+  }
+  const stored = expect.poll(async () => (await app.schedules.list()).items.map(({ cron }) => cron), {
+    timeout: 30_000
+  })
+  const old = withSchedule("0 0 1 1 *")
+  await serve(old)
+  await stored.toEqual(["0 0 1 1 *"])
+  await serve(withSchedule("0 0 2 1 *"))
+  await serve(old)
+  await stored.toEqual(["0 0 2 1 *"])
+  await serve(load("none").options)
+  await stored.toEqual([])
 })
 
 it("a step of the old code can still be stopped", async () => {

@@ -1,138 +1,207 @@
-/** Effect's schedules in a body, whose timers depend on the time and on chance. */
-import { Clock, Cron, Effect, Random, Schedule, Schema } from "effect"
-import { Workflow } from "effect/workflow"
-import { expect, it } from "vitest"
-import { Workflows } from "../../src/index.ts"
-import { open } from "./Programs.ts"
+/** Schedules as a program without Effect has them. */
+// @effect-diagnostics asyncFunction:off
+import { expect, it, vi } from "@effect/vitest"
+import { z } from "zod"
+import { actor, schedule, type Scheduled, workflow } from "../../src/promise.ts"
+import { simulate } from "../../src/simulation.ts"
+import { serveTest } from "../../src/testing.ts"
 
-const hour = 3_600_000
-const begin = Date.UTC(2030, 0, 1)
+vi.setConfig({ testTimeout: 120_000 })
 
-const Flow = Workflow.make("Flow", {
-  payload: { id: Schema.String },
-  error: Schema.String,
-  idempotencyKey: ({ id }) => id
-})
+const now = "2030-01-04T12:00Z"
+const key = (payload: Scheduled): string => payload.key
 
-type Note = Effect.Effect<number, never, Effect.Services<ReturnType<typeof Workflows.sleep>>>
-type Code = (note: Note) => Effect.Effect<unknown, unknown, Effect.Services<Note>>
-
-/** `hours` has the times of the step that `code` gets. Each wait leads to a replay. */
-const started = async (code: Code) => {
-  const hours: Array<number> = []
-  const work = Effect.map(Clock.currentTimeMillis, (now) => hours.push((now - begin) / hour))
-  const programOf = (code: Code) => ({
-    workflows: [{
-      effect: Flow,
-      layer: Flow.toLayer(() =>
-        Effect.asVoid(Effect.orDie(code(Workflows.step("note", work, { success: Schema.Int }))))
-      ),
-      events: []
-    }]
+const billing = (sleep?: string) => {
+  const days: Array<string> = []
+  const Billing = workflow("Billing", {
+    key,
+    retention: "3 days",
+    async run(run, { due }) {
+      await run.step("bill", () => void days.push(due.slice(5, 10)))
+      if (sleep !== undefined) await run.sleep("work", sleep)
+    }
   })
-  const app = await open({ ...programOf(code), now: begin, workflowCacheBytes: 0 })
-  await app.start(Flow, { id: "a" })
-  return { app, hours }
+  const Nightly = schedule("nightly", { workflow: Billing, cron: "30 0 * * *", timeZone: "Europe/Zurich" })
+  return { days, Billing, Nightly, program: { workflows: [Billing], schedules: [Nightly] } }
 }
 
-it("a step with a cron schedule runs on each day", async () => {
-  const { app, hours } = await started((note) =>
-    Effect.repeat(note, Schedule.cron(Cron.parseUnsafe("0 9 * * *", "UTC")))
-  )
-  await app.skip("3 days")
-  expect(hours.map(Math.round)).toEqual([0, 9, 33, 57])
-})
-
-it("a deploy that adds a line of the log does not change a schedule", async () => {
-  let hasLine = false
-  const { app, hours } = await started((note) =>
-    Effect.repeat(
-      Effect.tap(note, () => hasLine ? Effect.log("done") : Effect.void),
-      Schedule.cron(Cron.parseUnsafe("0 9 * * *", "UTC"))
-    )
-  )
-  await app.skip("1 day")
-  hasLine = true
+it("each run has its local due time, and the name and that time as its key", async () => {
+  const { Billing, days, Nightly, program } = billing()
+  await using app = await serveTest({ ...program, now })
   await app.skip("2 days")
-  expect(hours.map(Math.round)).toEqual([0, 9, 33, 57])
-})
-
-it("a pause with jitter does not begin again in a replay", async () => {
-  const { app, hours } = await started((note) => Effect.repeat(note, Schedule.jittered(Schedule.spaced("10 hours"))))
-  await app.skip("37 hours")
-  const pauses = hours.slice(1, 4).map((at, before) => at - hours[before]!)
-  expect(pauses.filter((pause) => pause > 7.9 && pause < 12.1)).toHaveLength(3)
-  expect(new Set(pauses).size).toBe(3)
-})
-
-it.for(["45 seconds", "13 minutes"] as const)(
-  "a poll every %s that has lost a race loses it in a replay",
-  async (pause) => {
-    const winners: Array<string> = []
-    const { app } = await started(Effect.fnUntraced(function*(note) {
-      const poll = Effect.repeat(note, Schedule.upTo(Schedule.spaced(pause), { duration: "1 hour" }))
-      const winner = yield* Effect.race(
-        Effect.as(poll, "poll"),
-        Effect.as(Workflows.sleep("answer", "4 minutes"), "answer")
-      )
-      yield* Workflows.sleep("later", "3 hours")
-      winners.push(winner)
-    }))
-    await app.execute(Flow, { id: "a" })
-    expect(winners).toEqual(["answer", "answer"])
-  }
-)
-
-it("two schedules side by side keep their own pauses", async () => {
-  const { app, hours } = await started((note) => {
-    const pause = (from: number) =>
-      Effect.flatMap(Random.nextInt, (int) => Effect.sleep(from * hour + Math.abs(int % 60_000)))
-    // A body with nothing but timers in its branches stays in memory.
-    const away = Workflows.sleep("away", "20 hours")
-    return Effect.all([Effect.andThen(pause(5), note), Effect.andThen(pause(10), note), away], { concurrency: 3 })
+  expect(days).toEqual(["01-05", "01-06"])
+  expect(await app.workflows.show(Billing, "nightly/2030-01-05T23:30:00Z")).toMatchObject({
+    status: "completed",
+    payload: { due: "2030-01-06T00:30:00+01:00" }
   })
+  expect((await app.schedules.list()).items).toEqual([await app.schedules.show(Nightly)])
+  expect(await app.schedules.show("nightly")).toMatchObject({
+    workflow: "Billing",
+    nextMillis: Date.parse("2030-01-06T23:30Z"),
+    last: { key: "nightly/2030-01-05T23:30:00Z", status: "completed", cause: "schedule" }
+  })
+})
+
+it("a backfill starts the times of a pause, skips those that retention has removed, and repeats them by force", async () => {
+  const { days, program } = billing()
+  await using app = await serveTest({ ...program, now })
   await app.skip("1 day")
-  expect(hours.map(Math.round)).toEqual([5, 10])
+  expect(await app.schedules.pause("nightly")).not.toHaveProperty("nextMillis")
+  await app.skip("2 days")
+  await app.schedules.resume("nightly")
+  await app.skip("4 days")
+  const first = { status: "completed", name: "Billing", untilMillis: Date.parse("2030-01-06") } as const
+  await expect.poll(async () => (await app.skip(0), await app.workflows.list(first)).items, { timeout: 60_000 })
+    .toEqual([])
+  days.length = 0
+  expect(await app.schedules.backfill("nightly", { from: "2030-01-03" })).toEqual({ added: 3, skipped: 5 })
+  await app.skip("1 minute")
+  expect(days.splice(0)).toEqual(["01-04", "01-06", "01-07"])
+  expect(await app.schedules.backfill("nightly", { from: "2030-01-03" })).toEqual({ added: 0, skipped: 8 })
+  await app.schedules.backfill("nightly", { from: "2030-01-04", until: "2030-01-06", force: true })
+  await app.skip("1 minute")
+  expect(days).toEqual(["01-05", "01-06"])
 })
 
-it("a sleep until a date, after a line in the log, ends at that date although it is replayed", async () => {
-  const code: Code = (note) =>
-    Effect.log("waiting").pipe(
-      Effect.andThen(Clock.currentTimeMillis),
-      Effect.flatMap((now) => Effect.sleep(begin + 10 * hour - now)),
-      Effect.andThen(note)
-    )
-  const { app, hours } = await started(code)
-  await app.skip("6 hours")
-  await app.workflows.repair(Flow, "a", { action: "resume" })
+it("triggers and forced runs wait for the last run, and cancel drops them", async () => {
+  const { Billing, days, program } = billing("1 hour")
+  await using app = await serveTest({ ...program, now })
+  const { key } = await app.schedules.trigger("nightly")
+  expect(key).toBe("nightly/2030-01-04T12:00:00Z/trigger")
+  await app.schedules.trigger("nightly")
+  await app.skip("30 minutes")
+  expect(await app.workflows.show(Billing, key)).toMatchObject({ status: "suspended" })
+  expect(await app.schedules.show("nightly")).toMatchObject({ waiting: 1 })
+  expect(await app.schedules.cancel("nightly")).toMatchObject({ waiting: 0 })
+  for (const force of [false, true]) {
+    await app.skip("2 hours")
+    days.length = 0
+    await app.schedules.backfill("nightly", { from: "2030-01-02", force })
+    await app.skip("50 minutes")
+    expect(days).toEqual(["01-03"])
+    await app.skip("30 minutes")
+    expect(days).toEqual(["01-03", "01-04"])
+  }
+})
+
+it("a deploy changes a schedule, and removes it", async () => {
+  const { Billing, days, program } = billing()
+  await using app = await serveTest({ ...program, now })
+  await app.deploy({ ...program, schedules: [schedule("nightly", { workflow: Billing, every: "2d" })] })
+  await app.skip("4 days")
+  expect(days).toEqual(["01-06", "01-08"])
+  await app.deploy({ workflows: [Billing] })
+  await app.skip("4 days")
+  expect([days.length, (await app.schedules.list()).items]).toEqual([2, []])
+})
+
+it("a payload passes the schema of its workflow, and keeps its types", async () => {
+  const seen: Array<unknown> = []
+  const Report = workflow("Report", {
+    payload: z.object({ key: z.string(), due: z.string(), since: z.date(), pages: z.number().default(3) }),
+    key,
+    run: (run, { pages, since }) => run.step("note", () => void seen.push(since, pages))
+  })
+  const since = new Date(0)
+  const schedules = [schedule("report", { workflow: Report, every: "1 day", payload: { since } })]
+  await using app = await serveTest({ workflows: [Report], schedules, now })
   await app.skip("1 day")
-  expect(hours.map(Math.round)).toEqual([10])
+  expect(seen).toEqual([since, 3])
+  // @ts-expect-error: the workflow needs `since`
+  const lacking = schedule("report", { workflow: Report, every: "1 day" })
+  await expect(app.deploy({ workflows: [Report], schedules: [lacking] })).rejects.toThrow(/cannot start.*since/s)
 })
 
-it("a replay has the time of the first pass, however often it reads that", async () => {
-  const seen: Array<Array<number>> = []
-  const { app } = await started(() =>
-    Clock.clockWith((clock) => {
-      seen.push(
-        Array.from({ length: seen.length + 1 }, () => Math.round((clock.currentTimeMillisUnsafe() - begin) / hour))
-      )
-      return Effect.sleep(10 * hour)
-    })
-  )
-  await app.skip("1 day")
-  expect(seen).toEqual([[0], [0, 0], [0, 0, 0]])
+it.each([
+  [{}, "needs either cron"],
+  [{ cron: "@daily", every: "1 day" }, "needs either cron"],
+  [{ cron: "61 * * * *" }, `the schedule s is wrong: the cron expression "61 * * * *" is not valid`],
+  [{ cron: "@daily", timeZone: "Mars" }, `the time zone "Mars" is unknown`],
+  [{ cron: "@daily", tz: "UTC" }, `unknown field "tz": write timeZone`],
+  [{ interval: "1 day" }, `unknown field "interval": write every`],
+  [{ every: "1 day", timeZone: "UTC" }, "an interval follows no local time"],
+  [{ every: 5 }, "at least 1000 ms"],
+  [{ every: 1500 }, "write whole seconds"],
+  [{ every: Infinity }, "up to ten years"],
+  [{ every: "1 month" }, "no fixed length"],
+  [{ every: "1h", missed: true }, `write one of "all", "latest", "none"`],
+  [{ every: "1h", overlap: "buffer" }, `write one of "wait", "skip", "allow"`],
+  [{ every: "1h", payload: () => ({}) }, "write an object without key and due"],
+  [{ every: "1h", payload: { due: "" } }, "write an object without key and due"],
+  [{ every: "1h", workflow: "Billing" }, "give the definition of the workflow"]
+])("the options %o are refused", (options, message) => {
+  expect(() => schedule("s", { workflow: billing().Billing, ...options } as never)).toThrow(message)
 })
 
-it("a step has the real random numbers, and so its UUIDs are those of the system", async () => {
-  let isReal = false
-  const real = Effect.runSync(Effect.service(Random.Random))
-  const look = Effect.map(Effect.service(Random.Random), (random) => void (isReal = random === real))
-  await (await started(() => Workflows.step("look", look))).app.execute(Flow, { id: "a" })
-  expect(isReal).toBe(true)
+it("a program whose schedules do not fit is refused", async () => {
+  const { Billing, Nightly } = billing()
+  const run = async (): Promise<void> => {}
+  const daily = (Other: object, payload = {}) => ({
+    workflows: [Other as typeof Billing],
+    schedules: [schedule("s", { workflow: Other as typeof Billing, every: "1 day", payload })]
+  })
+  const random = z.object({ key: z.string(), due: z.string(), id: z.number().default(Math.random) })
+  const many = Array.from({ length: 5001 }, (_, at) => schedule(`s${at}`, { workflow: Billing, every: "1 day" }))
+  await using app = await serveTest({ workflows: [Billing] })
+  expect(() => schedule("a b", { workflow: Billing, every: "1h" })).toThrow("letters, digits")
+  for (
+    const [program, message] of [
+      [{ schedules: [Nightly] }, "which the program lacks: add it to workflows"],
+      [{ workflows: [Billing], schedules: [Nightly, Nightly] }, "has the schedule nightly twice"],
+      [{ workflows: [Billing], schedules: [Billing as never] }, "give what schedule has returned"],
+      [{ workflows: [Billing], schedules: many }, "more than 5000 schedules"],
+      [daily(workflow("W", { key: ({ due }: Scheduled) => due, run })), "its key must be the field key"],
+      [daily(workflow("W", { key: ({ id }: { id: string }) => id, run })), "gets the strings key and due"],
+      [daily(workflow("W", { payload: random, key, run })), "generates a default"],
+      [daily(Billing, { text: "x".repeat(5000) }), "the limit is 4096"]
+    ] as const
+  ) await expect(app.deploy(program)).rejects.toThrow(message)
 })
 
-it("a timer whose length differs in a replay blocks its run", async () => {
-  let hours = 0
-  const { app } = await started(() => Effect.sleep(++hours * hour))
-  await expect(app.execute(Flow, { id: "a" })).rejects.toThrow(/is blocked: .*timer of 3600000 ms/)
+it("a wrong request of an operator is refused", async () => {
+  const { Billing } = billing()
+  const schedules = [schedule("s", { workflow: Billing, every: "1 minute" })]
+  await using app = await serveTest({ workflows: [Billing], schedules, now })
+  await expect(app.schedules.pause("other")).rejects.toMatchObject({ reason: "NotFound" })
+  await expect(app.schedules.pause(undefined as never)).rejects.toMatchObject({ reason: "Invalid" })
+  for (
+    const [options, message] of [
+      [undefined, "from undefined is no date"],
+      [{ from: "2030-01-01", to: "2030-01-02" }, `unknown field "to": write until`],
+      [{ from: "2030-01-01", force: "false" }, "write true or false"],
+      [{ from: "2030-01-02", until: "2030-01-02" }, "until must be after from"],
+      [{ from: "2031-01-01" }, "from is in the future"],
+      [
+        { from: "2029-01-01" },
+        "more than 20000 times, which is the limit of one backfill: end it at 2029-01-14T21:20:00Z"
+      ]
+    ] as const
+  ) await expect(app.schedules.backfill("s", options as never)).rejects.toThrow(message)
+})
+
+it("the handler of a timer reads when that was due, also after a hold", async () => {
+  const Alarm = actor("Alarm", {
+    initial: [] as Array<string | null>,
+    calls: {
+      async set(self): Promise<void> {
+        self.state.push(self.due?.toISOString() ?? null)
+        await self.timer(Alarm, "daily").cron("0 9 * * *").ring()
+      },
+      ring: (self): void => void self.state.push(self.due!.toISOString())
+    }
+  })
+  await using app = await serveTest({ actors: [Alarm], now })
+  await app.call(Alarm, "a").set()
+  await app.workflows.holdAll()
+  await app.skip("40 hours")
+  await app.workflows.releaseAll()
+  await app.skip(0)
+  expect(await app.state(Alarm, "a")).toEqual([null, "2030-01-05T09:00:00.000Z"])
+})
+
+it("a simulation runs schedules", async () => {
+  await simulate(() => {
+    const { days, program } = billing()
+    return { ...program, load: () => {}, eventually: () => new Set(days).size === 3 }
+  }, { seeds: 1, duration: "3 seconds", skip: "3 days" })
 })

@@ -1,10 +1,11 @@
 /** A schedule as a program declares it. It becomes plain data, so any runner can start its runs. */
-import { Context, type Duration, Effect, Predicate, Result, type Schema } from "effect"
+import { Context, type Duration, Effect, Predicate, Result, type Schema, type SchemaIssue } from "effect"
 import { ClusterSchema, EntityId } from "effect/cluster"
 import { Workflow } from "effect/workflow"
 import { hash } from "node:crypto"
 import { isDeepStrictEqual } from "node:util"
 import { ActorsError } from "@dkv/shards/base/errors/ActorsError"
+import { payloadError } from "@dkv/shards/base/errors/PayloadError"
 import * as Limits from "@dkv/shards/base/Limits"
 import * as OptionChecks from "@dkv/shards/base/OptionChecks"
 import * as CronExpressions from "@dkv/shards/base/time/CronExpressions"
@@ -156,21 +157,19 @@ const encode = Effect.fnUntraced(function*(name: string, workflow: Workflow.Any,
   const refuse = (why: string): Effect.Effect<never> =>
     Effect.die(refusal(`the schedule ${name} cannot start the workflow ${workflow._tag}: ${why}`))
   const schema = workflow.payloadSchema as unknown as Schema.Codec<unknown, unknown>
+  const codec = Exits.codecOf(schema)
   const sample = Effect.fnUntraced(function*(time: number) {
     const own: Scheduled = { key: keyOf(name, time), due: Timing.localText(timing, time) }
-    const { encoded, payload } = yield* schema.makeEffect({ ...given, ...own }).pipe(
-      Effect.flatMap((payload) =>
-        Effect.map(Exits.codecOf(schema).encode(payload), (encoded) => ({ payload, encoded }))
-      ),
-      Effect.sandbox,
-      Effect.catch(({ reasons: [reason] }) =>
-        refuse(
-          `that must take the strings key and due with the option payload, and have key as its key (${
-            reason?._tag === "Fail" ? reason.error : reason?._tag === "Die" ? reason.defect : "interrupted"
-          })`
-        )
+    const unfit = (issue: SchemaIssue.Issue): Effect.Effect<never> =>
+      refuse(
+        `${
+          payloadError(workflow._tag, issue).message
+        }. Each run gets the strings key and due, and the fields of the option payload`
       )
-    )
+    const made = yield* Effect.catch(schema.makeEffect({ ...given, ...own }), unfit)
+    // A Standard Schema adds its defaults when it decodes.
+    const payload = yield* Effect.catch(Effect.flatMap(codec.encode(made), codec.decode), ({ issue }) => unfit(issue))
+    const encoded = yield* codec.encode(payload)
     const { due, key, ...others } = encoded as Record<string, unknown>
     if (key !== own.key || due !== own.due) return yield* refuse("its payload needs the strings key and due")
     if (workflow.idempotencyKey(payload) !== key) {

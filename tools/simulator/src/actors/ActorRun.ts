@@ -23,6 +23,7 @@ import { Purchases } from "./Purchases.ts"
 import * as Remains from "./Remains.ts"
 import * as Shop from "./Shop.ts"
 import * as ShortRuns from "./ShortRuns.ts"
+import { Timetable } from "./Timetable.ts"
 
 export const events = [
   "runs with tiny mailboxes",
@@ -35,6 +36,7 @@ export const events = [
   "runs with a careless deploy",
   "runs of errands",
   "runs with late commits",
+  "runs of schedules",
   "runs beside an older runner",
   "takeovers from the older release"
 ] as const
@@ -56,7 +58,10 @@ const tiny: MemoryBudget = {
 const shortRetention = { replies: 60_000, idempotencyKeys: 60_000, workflows: 60_000 }
 
 export const run = (seed: number, trace?: (line: string) => void): Effect.Effect<Protocol.Outcome> =>
-  (seed % 10 === 2 ? withAsync : seed % 5 === 4 ? withErrands : withEffect)(seed, trace)
+  (seed % 10 === 2 ? withAsync : seed % 5 === 4 ? withErrands : seed % 20 === 13 ? withSchedules : withEffect)(
+    seed,
+    trace
+  )
 
 const withEffect: typeof run = (seed, trace) =>
   Effect.suspend(() => {
@@ -241,6 +246,42 @@ const withErrands: typeof run = Effect.fnUntraced(function*(seed, trace) {
   })
   return { ...outcome, events: { ...outcome.events, ...handovers!.counts } }
 })
+
+const withSchedules: typeof run = (seed, trace) =>
+  Effect.suspend(() => {
+    const prng = new Prng(seed)
+    const isDeployed = seed % 40 === 13
+    let ledger: Ledger
+    const scenario = (): Simulation.Scenario => {
+      const own = ledger = new Ledger(4)
+      const timetable = new Timetable(own, isDeployed)
+      return {
+        actors: timetable.layer("first"),
+        next: isDeployed ? timetable.layer("next") : undefined,
+        setup: timetable.setup,
+        load: () => timetable.step,
+        always: Effect.sync(() => own.checkNotes()),
+        eventually: timetable.check
+      }
+    }
+    const simulation = Simulation.run(scenario, {
+      seed,
+      runners: prng.pick([1, 2, 3]),
+      callers: 2,
+      duration: 30_000,
+      faults: faultsUpTo[prng.pick(["crashes", "all"] as const)],
+      runner: { sharding: { shardsPerGroup: 4 } },
+      trace
+    })
+    const hasLateCommits = seed % 60 === 33
+    const withLateCommits = Effect.provideService(simulation, RunnerClient, LateCommits.around)
+    const happened = {
+      "runs of schedules": true,
+      "runs with a deploy": isDeployed,
+      "runs with late commits": hasLateCommits
+    }
+    return outcomeOf(hasLateCommits ? withLateCommits : simulation, { seed, trace, ledger: () => ledger, happened })
+  })
 
 const faultsUpTo: Record<Faults, ReadonlyArray<Simulation.Fault>> = {
   stops: ["stop runner"],

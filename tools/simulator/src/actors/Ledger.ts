@@ -30,6 +30,10 @@ export const rules = {
   whole: "a large value arrives whole",
   swept: "a run has the parts of its large values, and no others",
   reported: "the hook for trouble gets each failed run, with one key",
+  gap: "each time of a schedule runs",
+  repeat: "no time of a schedule runs twice",
+  turn: "the times of a schedule run in their order",
+  declared: "a schedule follows its last deploy",
   tickets: "a finished workflow has no place in a limit",
   drained: "no message stays in an inbox",
   removed: "finished work is removed"

@@ -1,4 +1,4 @@
-/** The two pages of an application: Actors and Workflows. */
+/** The pages of an application: Actors, Workflows and Schedules. */
 import type { JSX } from "preact"
 import * as Address from "../../api/Address.ts"
 import { Field, Filter } from "../../ui/Form.tsx"
@@ -11,6 +11,7 @@ import { Overview } from "./Overview.tsx"
 import { Runners } from "./Runners.tsx"
 import { Search } from "./Search.tsx"
 import { States } from "./States.tsx"
+import { Schedules } from "./workflows/Schedules.tsx"
 import { Workflows } from "./workflows/Workflows.tsx"
 
 const MessageLists = ({ params, prefix }: ViewProps): JSX.Element => {
@@ -58,6 +59,10 @@ export const ActorsPage = (props: PageProps): JSX.Element => {
 
 export const WorkflowsPage = (props: PageProps): JSX.Element => (
   <Frame {...props} page="workflows" title="Workflows" View={Workflows} />
+)
+
+export const SchedulesPage = (props: PageProps): JSX.Element => (
+  <Frame {...props} page="schedules" title="Schedules" View={Schedules} />
 )
 
 const prefixOf = ({ applications, params }: PageProps): string => params.prefix ?? applications[0] ?? "actors/"

@@ -9,6 +9,7 @@ import { BenchError, Missing, toBenchError } from "../../BenchError.ts"
 import * as Restate from "../../calls/Restate.ts"
 import * as Checkout from "../../Checkout.ts"
 import { temporaryDirectory } from "../../clusters/Cluster.ts"
+import * as Limits from "../../Limits.ts"
 import { type Options, scaled } from "../../Options.ts"
 import * as Ports from "../../Ports.ts"
 import * as Processes from "../../Processes.ts"
@@ -39,6 +40,20 @@ const counter = (dataDirectory: string, port: string): string => `
   console.log(await app.call(Counter, "a").add())
 `
 
+/** Each is due once a day, and none within hours. */
+const scheduled = (count: number) => (dataDirectory: string, port: string): string => `
+  import { schedule, serve, workflow } from "dkv/actors/promise"
+  const Report = workflow("Report", { key: ({ key }) => key, run: async () => {} })
+  const hour = (new Date().getUTCHours() + 12) % 24
+  const schedules = Array.from({ length: ${count} }, (_, at) =>
+    schedule("report-" + at, { workflow: Report, cron: at % 60 + " " + hour + " * * *" }))
+  const app = await serve({ workflows: [Report], schedules, dataDirectory: ${
+    JSON.stringify(dataDirectory)
+  }, port: ${port} })
+  await app.execute(Report, { key: "first" })
+  console.log("ready")
+`
+
 export const run = Effect.fnUntraced(function*(options: Options) {
   yield* onLinux
   const progress = yield* Progress
@@ -50,8 +65,8 @@ export const run = Effect.fnUntraced(function*(options: Options) {
   for (let round = 0; round < options.rounds; round++) {
     yield* progress.say(`round ${round + 1}`)
     all.node.push(yield* measure(Checkout.own, bare, 0, 0))
-    all.own.push(yield* measureCounter(options, Checkout.own))
-    if (options.baseline !== undefined) all.baseline.push(yield* measureCounter(options, options.baseline))
+    all.own.push(yield* measureProgram(options, Checkout.own))
+    if (options.baseline !== undefined) all.baseline.push(yield* measureProgram(options, options.baseline))
   }
   const compared = (name: string, unit: string, figure: keyof Figures) => {
     const of = (kind: keyof typeof all) => Rounds.series(name, unit, all[kind].map((each) => each[figure]))
@@ -68,6 +83,24 @@ export const run = Effect.fnUntraced(function*(options: Options) {
     ...compared("idle CPU time", "ms/s", "idleMillisPerSecond")
   ]
   return { _tag: "Series", row: "footprint", series } satisfies Row
+})
+
+/** The idle CPU time of a program with many schedules, beside the same without any. A shard with a timer reads the clock once a minute. */
+export const withSchedules = Effect.fnUntraced(function*(options: Options) {
+  yield* onLinux
+  yield* Checkout.build(Checkout.own)
+  const idle = (name: string, count: number) => ({
+    name,
+    measure: Effect.map(
+      measureProgram(options, Checkout.own, scheduled(count), 60_000),
+      ({ idleMillisPerSecond }) => idleMillisPerSecond
+    )
+  })
+  const series = yield* Rounds.pair(options, "ms/s", {
+    first: idle(`idle CPU time with ${Limits.idleSchedules} schedules`, Limits.idleSchedules),
+    second: idle("the same with none", 0)
+  })
+  return { _tag: "Series", row: "idle-schedules", series } satisfies Row
 })
 
 /** Three replicas beside three nodes of Restate and its service, each after the loads of the rows `serve-…`. */
@@ -104,12 +137,15 @@ const onLinux = Effect.suspend(() =>
     : Effect.fail(new Missing({ message: "This row needs the /proc of Linux." }))
 )
 
-const measureCounter = Effect.fnUntraced(function*(options: Options, checkout: string) {
-  const directory = yield* temporaryDirectory(options.dataDirectory, "footprint")
-  const [address] = yield* Ports.freeAddresses(1)
-  const code = counter(directory, Ports.portOf(address!))
-  return yield* measure(checkout, code, scaled(options, settleMillis), scaled(options, idleMillis))
-}, Effect.scoped)
+const measureProgram = Effect.fnUntraced(
+  function*(options: Options, checkout: string, program = counter, millis = idleMillis) {
+    const directory = yield* temporaryDirectory(options.dataDirectory, "footprint")
+    const [address] = yield* Ports.freeAddresses(1)
+    const code = program(directory, Ports.portOf(address!))
+    return yield* measure(checkout, code, scaled(options, settleMillis), scaled(options, millis))
+  },
+  Effect.scoped
+)
 
 /** The root of a checkout is the package `dkv`, so `code` can import it there. It has started when it prints. */
 const measure = Effect.fnUntraced(
