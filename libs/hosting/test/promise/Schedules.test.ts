@@ -147,7 +147,7 @@ it("a program whose schedules do not fit is refused", async () => {
   for (
     const [program, message] of [
       [{ schedules: [Nightly] }, "which the program lacks: add it to workflows"],
-      [{ workflows: [Billing], schedules: [Nightly, Nightly] }, "has the schedule nightly twice"],
+      [{ workflows: [Billing], schedules: [Nightly, billing().Nightly] }, "has the schedule nightly twice"],
       [{ workflows: [Billing], schedules: [Billing as never] }, "give what schedule has returned"],
       [{ workflows: [Billing], schedules: many }, "more than 5000 schedules"],
       [daily(workflow("W", { key: ({ due }: Scheduled) => due, run })), "its key must be the field key"],

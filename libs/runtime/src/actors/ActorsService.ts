@@ -5,7 +5,6 @@ import type { MessageStorage, Runners, Sharding } from "effect/cluster"
 import type { WorkflowEngine } from "effect/workflow"
 import type { Router } from "./calls/Router.ts"
 import type { Behaviour } from "./host/Instance.ts"
-import type { Deploys } from "../schedules/Deploys.ts"
 import type { Inbox } from "@dkv/shards/delivery/inbox/Inbox"
 import type { Local } from "@dkv/shards/delivery/relay/Target"
 import type { Session } from "@dkv/shards/placement/Session"
@@ -26,8 +25,6 @@ export interface Parts {
   /** Runs a type of actor, if this process is a runner. */
   readonly register: (behaviour: Behaviour) => Effect.Effect<void, never, Scope.Scope>
   readonly isRunner: boolean
-  /** Only a runner has it. */
-  readonly schedules: Deploys | undefined
   readonly exposed: Local
   readonly ready: Effect.Effect<void>
   readonly isReady: () => boolean

@@ -4,7 +4,7 @@
  */
 import { type Client, type ClientError, Transaction } from "@dkv/client"
 import { Signal } from "@dkv/protocol"
-import { Clock, Deferred, Effect, FiberHandle, Option, type Scope, Stream } from "effect"
+import { Clock, Context, Deferred, Effect, FiberHandle, Option, type Scope, Stream } from "effect"
 import * as Limits from "@dkv/shards/base/Limits"
 import { persistently } from "@dkv/shards/base/Retries"
 import * as RuntimeClock from "@dkv/shards/base/time/RuntimeClock"
@@ -40,6 +40,12 @@ export interface Deploys {
   /** Whether a runner that is up has this definition. */
   readonly isDeclared: (declared: Declared) => boolean
 }
+
+/** Only a runner has it. */
+export const Current: Context.Reference<Deploys | undefined> = Context.Reference<Deploys | undefined>(
+  "@dkv/actors/ScheduleDeploys",
+  { defaultValue: () => undefined }
+)
 
 export const make = Effect.fnUntraced(function*(parts: Parts): Effect.fn.Return<Deploys, never, Scope.Scope> {
   const { permit, store } = parts

@@ -2,9 +2,10 @@
 import { Context, Effect, Layer, type Scope } from "effect"
 import { Entity, Sharding } from "effect/cluster"
 import { IsChecking } from "@dkv/shards/base/StoredChecks"
-import { Actors } from "../actors/ActorsService.ts"
+import type { Actors } from "../actors/ActorsService.ts"
 import * as Registrar from "../actors/Registrar.ts"
 import type { Declared } from "./Definition.ts"
+import * as Deploys from "./Deploys.ts"
 import { byNameOf } from "./OwnSchedules.ts"
 import { type } from "./StoredSchedules.ts"
 
@@ -19,8 +20,7 @@ export const ofOne = (declared: Effect.Effect<Declared>): Layer.Layer<never, nev
   Layer.effectDiscard(Effect.gen(function*() {
     const one = yield* declared
     if ((yield* Collector)(one)) return
-    yield* noteForCheck
-    yield* (yield* Actors).schedules?.declare([one], false) ?? Effect.void
+    yield* (yield* deploys)?.declare([one], false) ?? Effect.void
   }))
 
 /** Declares the schedules of these layers together, once all are built. So one that the program lacks is removed at once. */
@@ -31,8 +31,7 @@ export const ofProgram = <R>(program: Layer.Layer<never, never, R>): Layer.Layer
     const declare = Effect.gen(function*() {
       isBuilt = true
       byNameOf(all)
-      yield* noteForCheck
-      const { schedules } = yield* Actors
+      const schedules = yield* deploys
       if (schedules === undefined) return
       yield* Registrar.register({
         title: "the schedules",
@@ -45,7 +44,9 @@ export const ofProgram = <R>(program: Layer.Layer<never, never, R>): Layer.Layer
     return Layer.provide(Layer.effectDiscard(declare), Layer.provide(program, collector))
   }))
 
-/** `checkStored` reports the timers of each type that the program does not register. */
-const noteForCheck: Effect.Effect<void, never, Sharding.Sharding | Scope.Scope> = Effect.gen(function*() {
-  if (yield* IsChecking) yield* (yield* Sharding.Sharding).registerEntity(Entity.make(type, []), Effect.succeed({}))
+/** `checkStored` must change nothing, and reports the timers of each type that the program does not register. */
+const deploys: Effect.Effect<Deploys.Deploys | undefined, never, Needs | Scope.Scope> = Effect.gen(function*() {
+  if (!(yield* IsChecking)) return yield* Deploys.Current
+  yield* (yield* Sharding.Sharding).registerEntity(Entity.make(type, []), Effect.succeed({}))
+  return undefined
 })

@@ -1,6 +1,6 @@
 /**
- * Chooses the times of a schedule that start now. It is pure. Triggers come first, then the times that are due, the oldest first, and
- * then backfills.
+ * Chooses the times of a schedule that start now. It is pure. Triggers come first. The times that are due take turns with those of
+ * backfills, because a schedule that is always behind would never get to a backfill.
  */
 import * as Limits from "@dkv/shards/base/Limits"
 import { keyOf, type Scheduled, triggerKeyOf } from "./Definition.ts"
@@ -96,13 +96,14 @@ const take = (progress: Progress, next: Timing.Next, now: number): Taken | undef
     }
   }
   if (triggers.length > 0) return taken({ ...progress, triggers: triggers.slice(1) }, timing, triggers[0]!, "trigger")
-  if (pausedAt === undefined && backlog.length > 0) {
+  const hasTurn = pausedAt === undefined && (backfills.length === 0 || progress.last?.cause !== "schedule")
+  if (hasTurn && backlog.length > 0) {
     const { period, rest } = split(backlog[0]!, timing)
     const left = { ...progress, backlog: [...rest, ...backlog.slice(1)] }
     return taken(noteRun(left, period), backlog[0]!.timing, period[0], "schedule")
   }
   const due = next(cursor)
-  if (pausedAt === undefined && due <= now) {
+  if (hasTurn && due <= now) {
     return taken(noteRun({ ...progress, cursor: due }, [due, next(due)]), timing, due, "schedule")
   }
   const [batch, ...later] = backfills

@@ -275,6 +275,7 @@ export const make = Effect.fnUntraced(function*(
     Context.add(WorkflowEngine.WorkflowEngine, engine),
     Context.add(Sharding.Sharding, sharding),
     Context.add(FirstFields.Current, firstFields),
+    Context.add(Deploys.Current, schedules),
     Context.add(Actors, {
       store,
       commits,
@@ -288,7 +289,6 @@ export const make = Effect.fnUntraced(function*(
       closed,
       isReady: () => Readiness.isReady(sender.owners, session, isReached),
       isRunner: options.runner !== undefined,
-      schedules,
       exposed: yield* Target.local(store),
       sentTo: new Map()
     })

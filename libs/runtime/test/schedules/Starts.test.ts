@@ -181,13 +181,13 @@ describe("changes", () => {
 })
 
 describe("a backfill", () => {
-  it("skips the times that have run or wait, unless it is forced", () => {
+  it("takes turns with the due times, and skips those that have run or wait, unless it is forced", () => {
     const stage = new Stage()
     stage.run(2)
     stage.deploy({ payload: { a: 1 } }, 4.5)
     stage.backfill(-2, 6, 6)
     stage.backfill(-4, 6, 6)
-    assert.deepStrictEqual(stage.run(6), [3, 4, 5, 6, -2, -1, 0, -4, -3])
+    assert.deepStrictEqual(stage.run(6), [-2, 3, -1, 4, 0, 5, -4, 6, -3])
     for (const _ of [1, 2]) stage.backfill(1, 2, 6.5, true)
     assert.deepStrictEqual(stage.run(6.6, {}, 6.9), [1, 2])
     assert.lengthOf(stage.progress.ran, 1)

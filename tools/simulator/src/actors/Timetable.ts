@@ -61,9 +61,7 @@ export class Timetable {
   })
 
   readonly check: Effect.Effect<void, unknown, Actors.Services> = Effect.gen({ self: this }, function*() {
-    const until = this.until ??= yield* Clock.currentTimeMillis
-    yield* Schedules.resume("operated")
-    yield* Schedules.backfill("operated", { from: this.from - 5000 })
+    const until = this.until ??= yield* this.fillPauses
     const { everyMillis } = yield* Schedules.show("slow")
     this.ledger.check("declared", everyMillis === (this.isDeployed ? 2000 : 1000), () => `slow has ${everyMillis} ms`)
     for (const name of names) {
@@ -73,6 +71,14 @@ export class Timetable {
       }
     }
     this.ledger.checkNotes()
+  })
+
+  /** Returns the time up to which no pause is left. */
+  private readonly fillPauses = Effect.gen({ self: this }, function*() {
+    const now = yield* Clock.currentTimeMillis
+    yield* Schedules.resume("operated")
+    yield* Schedules.backfill("operated", { from: this.from - 5000 })
+    return now
   })
 
   private work(name: Name, due: number, stepKey: string): Effect.Effect<void> {
