@@ -1,5 +1,5 @@
 import { assert } from "@effect/vitest"
-import { Clock, Effect, Schema } from "effect"
+import { Clock, DateTime, Effect, Option, Schema } from "effect"
 import { Rpc } from "effect/rpc"
 import { MessageLists, MessageRepairs } from "../src/admin.ts"
 import { Actor, type Actors } from "../src/index.ts"
@@ -88,4 +88,22 @@ test("a repeating timer that is set again keeps its time, also if it is due, unl
     assert.deepStrictEqual(rung, ["same"])
     yield* Effect.sleep(2000)
     assert.deepStrictEqual(rung, ["same", "other"])
+  }))
+
+test("a handler reads when its timer was due, also if it runs later", () =>
+  Effect.gen(function*() {
+    const dues: Array<number | undefined> = []
+    const at = (yield* Clock.currentTimeMillis) + 20_000
+    const { run } = yield* (yield* Runners.make).process(Alarm.toLayer((self) => {
+      const note = Effect.map(
+        self.due,
+        (due) => void dues.push(Option.getOrUndefined(Option.map(due, DateTime.toEpochMillis)))
+      )
+      return {
+        Use: () => Effect.delay(Effect.andThen(self.timer("a").at(new Date(at)).Ring({ text: "" }), note), 25_000),
+        Ring: () => note
+      }
+    }))
+    yield* Effect.andThen(run(Alarm.call("one").Use()), Effect.sleep(1000))
+    assert.deepStrictEqual(dues, [undefined, Math.floor(at)])
   }))

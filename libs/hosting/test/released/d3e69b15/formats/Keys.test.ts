@@ -52,6 +52,8 @@ const keys: {
   allParts: ["part/"],
   large: [`large/${both}/hash`, entity, "hash"],
   parts: [`part/${both}/hash/`, entity, "hash"],
+  schedules: ["schedule/"],
+  declarations: ["declared/"],
 
   shard: ["shard/default:7/", "default:7"],
   inbox: ["shard/default:7/inbox/", "default:7"],
@@ -71,6 +73,7 @@ const keys: {
   retention: ["retention/a%2Fb", "a/b"],
   secret: ["secret/a%2Fb", "a/b"],
   hold: ["hold/workflow/a%2Fb", "a/b"],
+  schedule: ["schedule/a%2Fb", "a/b"],
   state: [`state/${both}`, entity],
   result: [`result/${both}/a%2Fb`, entity, "a/b"],
   timerName: [`timer/${both}/a%2Fb`, entity, "a/b"],
