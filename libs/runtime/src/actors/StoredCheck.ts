@@ -1,4 +1,5 @@
 /** Checks the stored states, messages and runs for values that a program could not read. */
+import { scheduleType } from "@dkv/shards/storage/Layout"
 import * as Values from "@dkv/workflows/large/Values"
 import { isTemporary } from "@dkv/shards/base/Retries"
 import { Client, ClientError } from "@dkv/client"
@@ -58,7 +59,7 @@ export const checkIn = <A, E, R>(
   Effect.scopedWith(Effect.fnUntraced(function*(scope) {
     const actors = yield* Actors
     const { client, layout } = store
-    const [behaviours, others] = [new Map<string, Behaviour>(), new Set([Undelivered.type])]
+    const [behaviours, others] = [new Map<string, Behaviour>(), new Set([Undelivered.type, scheduleType])]
     const definitions = new Map<string, Definition>()
     const note = (type: string): Effect.Effect<void> => Effect.sync(() => void others.add(type))
     const listening = Context.make(Actors, {

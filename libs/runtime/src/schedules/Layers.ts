@@ -1,13 +1,12 @@
 /** The layers that declare schedules. In a process that only calls, they declare nothing. */
 import { Context, Effect, Layer, type Scope } from "effect"
-import { Entity, Sharding } from "effect/cluster"
+import type { Sharding } from "effect/cluster"
 import { IsChecking } from "@dkv/shards/base/StoredChecks"
 import type { Actors } from "../actors/ActorsService.ts"
 import * as Registrar from "../actors/Registrar.ts"
 import type { Declared } from "./Definition.ts"
 import * as Deploys from "./Deploys.ts"
 import { byNameOf } from "./OwnSchedules.ts"
-import { type } from "./StoredSchedules.ts"
 
 type Needs = Actors | Sharding.Sharding
 
@@ -44,9 +43,7 @@ export const ofProgram = <R>(program: Layer.Layer<never, never, R>): Layer.Layer
     return Layer.provide(Layer.effectDiscard(declare), Layer.provide(program, collector))
   }))
 
-/** `checkStored` must change nothing, and reports the timers of each type that the program does not register. */
+/** `checkStored` must change nothing. */
 const deploys: Effect.Effect<Deploys.Deploys | undefined, never, Needs | Scope.Scope> = Effect.gen(function*() {
-  if (!(yield* IsChecking)) return yield* Deploys.Current
-  yield* (yield* Sharding.Sharding).registerEntity(Entity.make(type, []), Effect.succeed({}))
-  return undefined
+  return (yield* IsChecking) ? undefined : yield* Deploys.Current
 })

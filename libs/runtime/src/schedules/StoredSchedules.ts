@@ -3,13 +3,12 @@ import { Effect, Option } from "effect"
 import type { Client, ClientError } from "@dkv/client"
 import type { Changes } from "@dkv/shards/storage/Changes"
 import { type Message, tag } from "@dkv/shards/storage/encoding/Message"
-import type { Address, Layout } from "@dkv/shards/storage/Layout"
+import { type Address, type Layout, scheduleType } from "@dkv/shards/storage/Layout"
 import * as Records from "@dkv/shards/storage/Records"
 import type { Store } from "@dkv/shards/storage/Store"
 import type { Progress } from "./Progress.ts"
 
-/** The type of the actors that start the runs. The id of each is the name of its schedule. */
-export const type = "dkv/Schedule"
+export const type: string = scheduleType
 
 export interface Stored {
   /** That of its actor, because an operator cannot compute it. */

@@ -31,6 +31,9 @@ const width = 16
 /** The type of the entity of a run is this string and the name of its workflow. */
 export const workflowTypes = "Workflow/"
 
+/** The type of the actors that start the runs of schedules. The id of each is the name of its schedule. */
+export const scheduleType = "dkv/Schedule"
+
 export class Layout {
   readonly prefix: string
   readonly settings: string
