@@ -54,13 +54,13 @@ it("a backfill starts the times of a pause, skips those that retention has remov
   await expect.poll(async () => (await app.skip(0), await app.workflows.list(first)).items, { timeout: 60_000 })
     .toEqual([])
   days.length = 0
-  expect(await app.schedules.backfill("nightly", { from: "2030-01-03" })).toEqual({ added: 3, skipped: 5 })
+  expect(await app.schedules.backfill("nightly", { from: "2030-01-03" })).toEqual({ added: 4, skipped: 5 })
   await app.skip("1 minute")
-  expect(days.splice(0)).toEqual(["01-04", "01-06", "01-07"])
-  expect(await app.schedules.backfill("nightly", { from: "2030-01-03" })).toEqual({ added: 0, skipped: 8 })
+  expect(days.splice(0)).toEqual(["01-03", "01-04", "01-06", "01-07"])
+  expect(await app.schedules.backfill("nightly", { from: "2030-01-03" })).toEqual({ added: 0, skipped: 9 })
   await app.schedules.backfill("nightly", { from: "2030-01-04", until: "2030-01-06", force: true })
   await app.skip("1 minute")
-  expect(days).toEqual(["01-05", "01-06"])
+  expect(days).toEqual(["01-04", "01-05"])
 })
 
 it("triggers and forced runs wait for the last run, and cancel drops them", async () => {

@@ -26,6 +26,8 @@ export interface Progress extends Declared {
   readonly ran: ReadonlyArray<Periods.Period>
   /** `ran` has lost its periods before this time. */
   readonly knownFrom?: number | undefined
+  /** A deploy has changed its timing then. `ran` does not show which earlier times of the present timing have run. */
+  readonly retimedAt?: number | undefined
   readonly last?: Last | undefined
   /** The rate allows no start before this time. */
   readonly restsUntil?: number | undefined
@@ -64,7 +66,13 @@ export const define = (before: Progress | undefined, declared: Declared, now: nu
   // The last daily run must not stand for the hourly times of that day that are still to come.
   const ran = Periods.remove(moved.ran, [moved.cursor + 1, Infinity])
   const isSameTiming = Timing.isSame(before.definition.timing, declared.definition.timing)
-  return { ...moved, ...declared, ran: isSameTiming ? moved.ran : ran, removedAt: undefined }
+  const hasPast = moved.ran.length + moved.backlog.length + moved.backfills.length > 0
+  return {
+    ...moved,
+    ...declared,
+    ...!isSameTiming && hasPast && { ran, retimedAt: moved.cursor },
+    removedAt: undefined
+  }
 }
 
 /** It keeps the times that have run, and its pause, in case that it is declared again. */
@@ -109,7 +117,18 @@ export const backfill = (
       }: begin there, or force the backfill`
     )
   }
-  const progress = before.pausedAt === undefined ? before : moveCursor(before, now)
+  // Monday has run at 03:00. Whether that was the run for 02:00 of that day, only its owner knows.
+  if (!isForced && times[0]! <= (before.retimedAt ?? -Infinity)) {
+    return Result.fail(
+      `a deploy has changed its times at ${
+        Timing.utcText(before.retimedAt!)
+      }, so it cannot tell which earlier ones have run: ` +
+        "begin after that, or force a backfill of only the missing times"
+    )
+  }
+  // Such a schedule may leave out times that are due, so the backfill takes them over.
+  const cursor = before.definition.missed === "all" ? before.cursor : Math.max(before.cursor, times.at(-1)!)
+  const progress = before.pausedAt === undefined ? { ...before, cursor } : moveCursor(before, now)
   const waiting = [...progress.backlog, ...progress.backfills.filter((one) => one.isForced || !isForced)]
   const taken = [
     ...isForced ? [] : progress.ran,
@@ -138,8 +157,8 @@ export const backfillCount = ({ backfills }: Progress): number => backfills.redu
 export const nextTime = ({ backlog: [first], cursor, definition }: Progress): number =>
   Timing.nextOf(first?.timing ?? definition.timing)(first?.after ?? cursor)
 
-/** Beyond the limit of the backlog, the newest times are left out, and a backfill can start them. */
-const moveCursor = (progress: Progress, now: number): Progress => {
+/** Puts the times that are due into the backlog. Beyond its limit, the newest are left out, and a backfill can start them. */
+export const moveCursor = (progress: Progress, now: number): Progress => {
   const { backlog, cursor, definition: { timing }, pausedAt = now, removedAt } = progress
   const to = Math.min(pausedAt, now)
   const isOwed = removedAt === undefined && Timing.nextOf(timing)(cursor) <= to

@@ -5,7 +5,7 @@
 import * as Limits from "@dkv/shards/base/Limits"
 import { keyOf, type Scheduled, triggerKeyOf } from "./Definition.ts"
 import * as Periods from "./Periods.ts"
-import type { Batch, Last, Progress } from "./Progress.ts"
+import { type Batch, type Last, moveCursor, type Progress } from "./Progress.ts"
 import * as Timing from "./Timing.ts"
 
 export interface Situation {
@@ -78,7 +78,9 @@ const skipOverlaps = (progress: Progress, next: Timing.Next, { heldUntil, isWork
   const { cursor, definition, last } = progress
   if (definition.overlap !== "skip" || !isWorking || last?.cause !== "schedule") return progress
   const first = next(cursor)
-  return first <= now && first > Math.max(last.startedAt, heldUntil) ? { ...progress, cursor: now } : progress
+  if (first > now || first <= Math.max(last.startedAt, heldUntil)) return progress
+  // Each time gets a look when it is due. So several of them show an outage, in which the last run could not finish.
+  return next(first) <= now ? moveCursor(progress, now) : { ...progress, cursor: now }
 }
 
 interface Taken {

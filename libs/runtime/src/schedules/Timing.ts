@@ -56,3 +56,9 @@ const zonedIn = (name: string): (time: number) => DateTime.Zoned => {
   const { zone } = DateTime.makeZonedUnsafe(0, { timeZone: name })
   return (time) => DateTime.setZone(DateTime.makeUnsafe(time), zone)
 }
+
+/** The beginning of a day such as `2030-01-04` in the zone of a timing. `midnight` is that in UTC. */
+export const startOfDay = (timing: Timing, midnight: number): number =>
+  "cron" in timing
+    ? DateTime.toEpochMillis(DateTime.makeZonedUnsafe(midnight, { timeZone: timing.cron[1], adjustForTimeZone: true }))
+    : midnight

@@ -202,13 +202,21 @@ describe("a backfill", () => {
     assert.deepStrictEqual(stage.run(4.8), [1, 5])
   })
 
-  it("with a new timing skips the periods of the old runs, and not those after the deploy", () => {
+  it("is refused before a change of the timing, unless it is forced", () => {
     const stage = new Stage({ timing: { everyMillis: 10 * minute } })
     stage.run(10)
     stage.deploy({}, 12.5)
     stage.apply(Progress.pause, 12.6)
-    stage.backfill(9, 14, 14.1)
-    assert.deepStrictEqual(stage.run(14.1), [9, 13, 14])
+    assert.include(stage.backfill(9, 14, 14.1), "a deploy has changed its times at 1970-01-01T00:12:30Z")
+    stage.backfill(13, 14, 14.1)
+    stage.backfill(9, 9, 14.1, true)
+    assert.deepStrictEqual(stage.run(14.1), [13, 14, 9])
+  })
+
+  it("takes over the due times that the schedule would leave out", () => {
+    const stage = new Stage({ missed: "latest" })
+    stage.backfill(1, 5, 5.1)
+    assert.deepStrictEqual(stage.run(5.1), [1, 2, 3, 4, 5])
   })
 
   it("is refused where the bounded record has forgotten what has run", () => {
@@ -230,4 +238,11 @@ describe("a backfill", () => {
     assert.strictEqual(new Set(stage.progress.triggers).size, Limits.scheduleTriggersMax)
     assert.isTrue(Result.isFailure(Progress.trigger(stage.progress, 0)))
   })
+})
+
+it("skip leaves out no time of an outage in which the last run could not finish, but later ones", () => {
+  const stage = new Stage({ overlap: "skip" })
+  stage.run(1)
+  stage.run(4.1, { isWorking: true }, 6.5)
+  assert.deepStrictEqual(stage.run(6.6, {}, 7.5), [2, 3, 4, 7])
 })

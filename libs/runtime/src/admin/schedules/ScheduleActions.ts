@@ -15,7 +15,7 @@ import { type Operator, withIds } from "../runs/RunRepairs.ts"
 import { find, type Schedule, viewOf } from "./ScheduleQueries.ts"
 
 export interface Backfill {
-  /** The first time that counts, such as `"2030-01-01T00:00+01:00"`. A day alone is its midnight in UTC. */
+  /** The first time that counts, such as `"2030-01-01T00:00+01:00"`. A day alone is its midnight in the zone of the schedule. */
   readonly from: Date | number | string
   /** The first time that does not count any more. Default: now. */
   readonly until?: Date | number | string | undefined
@@ -54,11 +54,11 @@ export const trigger = (operator: Operator, name: string): Effect.Effect<Trigger
 export const backfill = Effect.fnUntraced(
   function*(operator: Operator, name: string, options: Backfill): Effect.fn.Return<Backfilled, Failure> {
     const now = Math.floor(yield* Clock.currentTimeMillis)
+    const { timing } = (yield* find(operator, name)).progress.definition
     const { from, isForced, until } = yield* Effect.mapError(
-      Effect.fromResult(check(options, now)),
+      Effect.fromResult(check(options, timing, now)),
       (message) => AdminError.of("Invalid", message)
     )
-    const { timing } = (yield* find(operator, name)).progress.definition
     const times = yield* timesOf(timing, from, Math.min(until, now + 1))
     const { after, before } = yield* update(
       operator,
@@ -76,12 +76,17 @@ export const backfill = Effect.fnUntraced(
 
 const synonyms = { from: /^(?:start\w*|since)$/, until: /^(?:end\w*|to)$/ }
 
-const check = (options: Backfill, now: number) =>
+const isDay = (given: unknown): boolean => typeof given === "string" && /^\d{4}-\d\d-\d\d$/.test(given.trim())
+
+const check = (options: Backfill, timing: Timing.Timing, now: number) =>
   Result.gen(function*() {
     const mistake = mistyped("the backfill", options, ["from", "until", "force"], synonyms)
     if (mistake !== undefined) return yield* Result.fail(mistake)
     const read = (name: string, given: unknown) =>
-      Result.mapBoth(Dates.millisOf(name, given, now), { onSuccess: Math.ceil, onFailure: ({ message }) => message })
+      Result.mapBoth(Dates.millisOf(name, given, now), {
+        onSuccess: (millis) => isDay(given) ? Timing.startOfDay(timing, millis) : Math.ceil(millis),
+        onFailure: ({ message }) => message
+      })
     const from = yield* read("from", options?.from)
     const until = options.until === undefined ? now + 1 : yield* read("until", options.until)
     const { force = false } = options

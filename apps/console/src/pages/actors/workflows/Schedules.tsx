@@ -98,7 +98,12 @@ const Actions = ({ prefix, schedule: { name, pausedMillis, waiting } }: Props): 
         <p>This adds a run that is due now. Unless the schedule allows an overlap, it starts after the last run.</p>
       </Action>
       <Action label="Backfill" title={`Backfill ${name}`} run={backfill}>
-        <Field label="From" name="from" example="2030-01-01T00:00+01:00" hint="A day alone is its midnight in UTC." />
+        <Field
+          label="From"
+          name="from"
+          example="2030-01-01T00:00+01:00"
+          hint="A day alone is its midnight in the zone of the schedule."
+        />
         <Field label="Until" name="until" example="now" hint="This time is left out." isOptional />
         <Choice
           label="Times that have run"
