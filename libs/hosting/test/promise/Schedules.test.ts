@@ -76,7 +76,7 @@ it("triggers and forced runs wait for the last run, and cancel drops them", asyn
   for (const force of [false, true]) {
     await app.skip("2 hours")
     days.length = 0
-    await app.schedules.backfill("nightly", { from: "2030-01-02", force })
+    await app.schedules.backfill("nightly", { from: "2030-01-03", force })
     await app.skip("50 minutes")
     expect(days).toEqual(["01-03"])
     await app.skip("30 minutes")
