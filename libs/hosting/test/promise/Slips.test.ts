@@ -36,9 +36,9 @@ const typo = (): never => {
 
 it.each<[string, Parameters<typeof order>[0], "pause" | undefined]>([
   ["a result that cannot be stored", () => new Money(), undefined],
-  ["a result that is too large", () => "x".repeat(2 ** 21), undefined],
+  ["a result that is too large", () => "x".repeat(17_000_000), undefined],
   ["a next round that cannot be stored", (run) => run.continueWith({ id: "a", data: new Money() }), undefined],
-  ["a next round that is too large", (run) => run.continueWith({ id: "a", data: "x".repeat(2 ** 21) }), undefined],
+  ["a next round that is too large", (run) => run.continueWith({ id: "a", data: "x".repeat(17_000_000) }), undefined],
   ["an error with onError", typo, "pause"]
 ])("%s pauses the run, which goes on after a fix", async (_, bug, onError) => {
   const { app, done, fix, status } = await order(bug, onError && { onError })

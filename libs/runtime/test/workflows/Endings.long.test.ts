@@ -161,7 +161,7 @@ test("an interrupt waits for uninterruptible steps", function*(flows) {
 test(
   "a result that is too large pauses its run or its step, and undoes nothing",
   function*({ deploy, reaches, seen, start }) {
-    const large = Effect.succeed("x".repeat(2 ** 20))
+    const large = Effect.succeed("x".repeat(17_000_000))
     yield* deploy(
       program(({ id }) =>
         id === "run"
