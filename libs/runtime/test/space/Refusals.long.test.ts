@@ -135,8 +135,12 @@ test(
     const seen: Array<string> = []
     yield* process(program(undefined, seen))
     const { run } = yield* process()
-    const size = Limits.recordBytesMax
-    const all = [failureOf(make(size)), failureOf(Flow.execute({ size })), failureOf(Flow.execute({ size: size / 2 }))]
+    const size = Limits.valueBytesMax
+    const all = [
+      failureOf(make(Limits.recordBytesMax)),
+      failureOf(Flow.execute({ size })),
+      failureOf(Flow.execute({ size: size / 2 }))
+    ]
     for (const text of yield* run(Effect.all(all))) {
       assert.match(text, /the (reply|result of .*) has \d+ bytes, and the limit is/)
     }
