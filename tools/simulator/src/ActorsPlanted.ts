@@ -242,7 +242,7 @@ export const planted: ReadonlyArray<Planted> = [
   },
   {
     name: "free a slot whose lines are needed",
-    breaks: [rules.kept, rules.shown, hangs],
+    breaks: [rules.kept, rules.shown, rules.listed, hangs],
     file: "libs/shards/src/storage/JournalSlots.ts",
     find: "{ json, revision, slot })\n        slot.users++",
     replace: "{ json, revision, slot: { ...slot, users: Infinity } })"
