@@ -1,5 +1,5 @@
 /** The locks, the inboxes and the retention of an owner, without `Sharding`. */
-import * as Removal from "@dkv/workflows/journal/Removal"
+import * as Removal from "@dkv/workflows/removal/Removal"
 import { Transaction } from "@dkv/client"
 import { start } from "@dkv/fixtures/Members"
 import { assert, it } from "@effect/vitest"

@@ -215,7 +215,7 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "do not wake the step that gets a place in a limit",
     breaks: [rules.workflow],
-    file: "libs/workflows/src/journal/Limiter.ts",
+    file: "libs/workflows/src/limits/Limiter.ts",
     find: "if (!edits.has(id)) RunRequests.wake(layout, changes, nextId(), address, topicOf(id))",
     replace: ""
   },
@@ -340,14 +340,14 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "end a short run without its list",
     breaks: [rules.listed],
-    file: "libs/workflows/src/journal/short/SharedLists.ts",
+    file: "libs/workflows/src/short/SharedLists.ts",
     find: "putTogether(layout, changes, some)",
     replace: "putTogether(layout, changes, [some[0]])"
   },
   {
     name: "purge a short run, and leave it in its list",
     breaks: [rules.purged],
-    file: "libs/workflows/src/journal/short/ShortRuns.ts",
+    file: "libs/workflows/src/short/ShortRuns.ts",
     find: "unlist(changes, mayPut)",
     replace: "unlist(changes, false)"
   },
@@ -361,7 +361,7 @@ export const planted: ReadonlyArray<Planted> = [
   {
     name: "sweep a large value that has a pin",
     breaks: [rules.swept, rules.whole, hangs],
-    file: "libs/workflows/src/journal/ValueSweep.ts",
+    file: "libs/workflows/src/removal/ValueSweep.ts",
     find: "!pinned.has(key) && !holders.has(key)",
     replace: "!holders.has(key)"
   },

@@ -19,14 +19,14 @@ import type { Started } from "./RunRoutes.ts"
 import * as HttpValues from "./HttpValues.ts"
 import type { DurableStream } from "../DurableStream.ts"
 import { ClientError } from "@dkv/client"
-import * as EventQueue from "@dkv/workflows/journal/EventQueue"
+import * as EventQueue from "@dkv/workflows/requests/EventQueue"
 import { repeats } from "@dkv/workflows/steps/WaitSteps"
 import { firstPayload } from "./GeneratedKeys.ts"
 import { ActorError } from "@dkv/shards/base/errors/ActorError"
 import * as StartWithOptions from "@dkv/workflows/starts/StartWithOptions"
 import type { Options } from "@dkv/workflows/starts/StartRequests"
-import * as FirstPayload from "@dkv/workflows/journal/FirstPayload"
-import * as IdempotencyReceipts from "@dkv/workflows/journal/IdempotencyReceipts"
+import * as FirstPayload from "@dkv/workflows/requests/FirstPayload"
+import * as IdempotencyReceipts from "@dkv/workflows/requests/IdempotencyReceipts"
 
 export interface ExposedWorkflow {
   readonly entry: Catalog.Workflow

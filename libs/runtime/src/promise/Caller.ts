@@ -27,7 +27,7 @@ import { refuseArgument, surplusOf } from "@dkv/shards/base/OptionChecks"
 import * as Schemas from "./Schemas.ts"
 import { Current } from "@dkv/workflows/body/Body"
 import { isDeepStrictEqual } from "node:util"
-import * as FirstPayload from "@dkv/workflows/journal/FirstPayload"
+import * as FirstPayload from "@dkv/workflows/requests/FirstPayload"
 
 type Any<A = unknown> = Effect.Effect<A, unknown, unknown>
 

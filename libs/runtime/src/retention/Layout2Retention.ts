@@ -8,7 +8,7 @@ import * as Layout from "@dkv/shards/storage/Layout"
 import * as Records from "@dkv/shards/storage/Records"
 import { clockOf, type Store } from "@dkv/shards/storage/Store"
 import * as Format from "@dkv/workflows/journal/Format"
-import * as Removal from "@dkv/workflows/journal/Removal"
+import * as Removal from "@dkv/workflows/removal/Removal"
 
 /**
  * Removes a run of that list. Returns 1 if it has, or else 0. A parent that is not finished may replay, and would then start its child

@@ -6,7 +6,7 @@ import * as PrefixCache from "@dkv/shards/placement/PrefixCache"
 import type { Store } from "@dkv/shards/storage/Store"
 import { newSeed } from "@dkv/workflows/body/TurnServices"
 import type * as Format from "@dkv/workflows/journal/Format"
-import * as Seeds from "@dkv/workflows/journal/Seeds"
+import * as Seeds from "@dkv/workflows/requests/Seeds"
 import type { Takeover } from "../takeover/Takeover.ts"
 
 export interface WorkflowSecrets {

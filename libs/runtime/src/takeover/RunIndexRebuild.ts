@@ -9,7 +9,7 @@ import * as Records from "@dkv/shards/storage/Records"
 import type { Store } from "@dkv/shards/storage/Store"
 import * as Format from "@dkv/workflows/journal/Format"
 import * as RunIndex from "@dkv/workflows/journal/RunIndex"
-import * as RunRequests from "@dkv/workflows/journal/RunRequests"
+import * as RunRequests from "@dkv/workflows/requests/RunRequests"
 
 export const unlessComplete = Effect.fnUntraced(function*(store: Store) {
   const { client, layout } = store

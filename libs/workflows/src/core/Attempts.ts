@@ -14,8 +14,8 @@ import * as Results from "./Results.ts"
 import type { State } from "./State.ts"
 import { type Policy, type Step, titleOf } from "./Step.ts"
 import * as Suspension from "./inner/Suspension.ts"
-import type { Turn } from "../journal/Limiter.ts"
-import * as LimitRules from "../journal/LimitRules.ts"
+import type { Turn } from "../limits/Limiter.ts"
+import * as LimitRules from "../limits/LimitRules.ts"
 import * as Aborts from "./Aborts.ts"
 
 export const defaults: Policy = {

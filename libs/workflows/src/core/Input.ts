@@ -5,7 +5,7 @@ import type * as Format from "../journal/Format.ts"
 import type { BodyEnd, Outcome } from "./Phase.ts"
 import type { Pause, Request, Step } from "./Step.ts"
 import type { Edits } from "../journal/Labels.ts"
-import type { Turn } from "../journal/Limiter.ts"
+import type { Turn } from "../limits/Limiter.ts"
 
 export type Input =
   // From the body.

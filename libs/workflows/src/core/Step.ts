@@ -1,6 +1,6 @@
 /** One durable operation of a body, such as a step, a call, a sleep or a child. */
 import * as Format from "../journal/Format.ts"
-import type { Rule } from "../journal/LimitRules.ts"
+import type { Rule } from "../limits/LimitRules.ts"
 
 /** What a body asks for. With `wait`, the core finds its result. Otherwise an attempt outside the core does. */
 export interface Request {

@@ -220,11 +220,11 @@ export interface Row extends Records.Request {
   readonly ownKey?: string
   /** In the start: its payload, if that is large. The envelope then has only the parent. */
   readonly large?: Values.Reference | undefined
-  /** In the start: that of its first payload. See `FirstPayload.ts`. */
+  /** In the start: that of its first payload. See `requests/FirstPayload.ts`. */
   readonly digest?: string | undefined
   /** In the start: the user for whom it was started. */
   readonly caller?: string | undefined
-  /** In the start: its idempotency keys and its random values come from this. See `Seeds.ts`. */
+  /** In the start: its idempotency keys and its random values come from this. See `requests/Seeds.ts`. */
   readonly seed?: string | undefined
   /** In the start, unless it is that of a child: the mod revision of the secret that `seed` comes from, or 0 without one. */
   readonly secretRevision?: number | undefined

@@ -68,7 +68,7 @@ export class Journal {
     return [...this.counted, ...this.unread.large]
   }
 
-  /** See `Seeds.ts`. */
+  /** See `requests/Seeds.ts`. */
   get seed(): string | undefined {
     return this.isUnseeded ? undefined : this.start?.seed
   }

@@ -1,7 +1,7 @@
 /**
  * Writes the parts of large values. They take many commits, and become visible with the one that stores their reference:
  *
- * 1. The writer puts the _header_ of the value, and a _pin_ on a lease of its own. `journal/ValueSweep.ts` leaves a value that has a pin.
+ * 1. The writer puts the _header_ of the value, and a _pin_ on a lease of its own. `removal/ValueSweep.ts` leaves a value that has a pin.
  * 2. It writes the parts that are missing, each on the condition that the pin exists.
  * 3. The commit of the reference has the same condition. So no record ever names a value that a sweep has taken.
  * 4. It revokes the lease. After a crash, the lease ends by itself.

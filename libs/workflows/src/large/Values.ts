@@ -1,6 +1,6 @@
 /**
  * A value that is too large for a record. The record has a _reference_, and the JSON lies in _parts_ beside the run. `Uploads.ts` writes
- * them, and `journal/ValueSweep.ts` removes them.
+ * them, and `removal/ValueSweep.ts` removes them.
  *
  * A reference is never within the data of a user, so no input can pass for one. It has the hash of its JSON. So equal values have equal
  * references, and a run that returns the result of its step stores that once.

@@ -9,7 +9,7 @@ import * as Exits from "../journal/Exits.ts"
 import * as Format from "../journal/Format.ts"
 import type { Journal } from "../journal/Journal.ts"
 import * as Labels from "../journal/Labels.ts"
-import * as LimitRules from "../journal/LimitRules.ts"
+import * as LimitRules from "../limits/LimitRules.ts"
 import type { Loaded } from "./PassOutcomes.ts"
 import { validLabels } from "../steps/LabelsAndLog.ts"
 

@@ -11,7 +11,7 @@ import type { GroupCommit, Unit, Verdict } from "@dkv/shards/storage/GroupCommit
 import type { Address, Layout } from "@dkv/shards/storage/Layout"
 import * as Records from "@dkv/shards/storage/Records"
 import type * as Format from "../journal/Format.ts"
-import * as StartBatches from "../journal/StartBatches.ts"
+import * as StartBatches from "../requests/StartBatches.ts"
 import type { Reply } from "../starts/OfferedStart.ts"
 import type { ResidentRuns } from "./ResidentRuns.ts"
 import type { YoungRuns } from "./YoungRuns.ts"

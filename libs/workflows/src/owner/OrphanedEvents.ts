@@ -5,7 +5,7 @@ import { persistently } from "@dkv/shards/base/Retries"
 import type { Address } from "@dkv/shards/storage/Layout"
 import { clockOf } from "@dkv/shards/storage/Store"
 import * as Format from "../journal/Format.ts"
-import * as Undelivered from "../journal/Undelivered.ts"
+import * as Undelivered from "../requests/Undelivered.ts"
 import type { Loaded } from "./PassOutcomes.ts"
 
 /** An event waits for its run, but not for ever. Then it is listed as failed, and so is one for a removed run at once. */

@@ -4,9 +4,9 @@
  */
 import * as Values from "../large/Values.ts"
 import { LargeValues } from "./LargeValues.ts"
-import type { Unseen } from "../journal/StartBatches.ts"
+import type { Unseen } from "../requests/StartBatches.ts"
 import { Signal } from "@dkv/protocol"
-import { Clock, Deferred, type Duration, Effect, Exit, Fiber, Semaphore, Context } from "effect"
+import { Deferred, type Duration, Effect, Exit, Fiber, Context } from "effect"
 import type { InboxEntry, Mailbox } from "@dkv/shards/delivery/inbox/Mailboxes"
 import type { Quota } from "@dkv/shards/storage/space/Quota"
 import * as Limits from "@dkv/shards/base/Limits"
@@ -19,11 +19,13 @@ import * as Exits from "../journal/Exits.ts"
 import * as Format from "../journal/Format.ts"
 import { Journal } from "../journal/Journal.ts"
 import * as Loading from "../journal/Loading.ts"
-import * as RunRequests from "../journal/RunRequests.ts"
+import * as RunRequests from "../requests/RunRequests.ts"
 import { type Definition, nothing } from "../body/Body.ts"
 
 import { again, type Owner, Pass } from "../pass/Pass.ts"
-import * as Children from "../steps/Children.ts"
+import { MailboxWork } from "./MailboxWork.ts"
+import type { Place } from "./Place.ts"
+import * as Transitions from "./Transitions.ts"
 import * as RunMessages from "./RunMessages.ts"
 import { isStart } from "./RunMessages.ts"
 import * as Restarts from "./Restarts.ts"
@@ -37,29 +39,14 @@ import type { UnreadEvents } from "../journal/UnreadEvents.ts"
 import * as Admission from "./Admission.ts"
 import * as Recording from "./Recording.ts"
 import { ranks } from "@dkv/shards/storage/space/Thresholds"
-import * as KeptChildren from "../journal/KeptChildren.ts"
+import * as KeptChildren from "../removal/KeptChildren.ts"
 import { Youth } from "./Youth.ts"
-import * as Layout1Sleeps from "../journal/Layout1Sleeps.ts"
+import * as Layout1Sleeps from "../requests/Layout1Sleeps.ts"
 import * as Guards from "../core/Guards.ts"
 import { IdleRunMillis } from "../pass/Eviction.ts"
 
 /** Each blocked run of a runner adds this time to the pause between the replays of all. */
 const blockedSpacingMillis = 20
-
-/** The place of a run among those of its type. */
-export interface Place {
-  readonly isCrowded: () => boolean
-  /** Counts the run among those that load their journals. */
-  readonly whileLoading: <A>(load: Effect.Effect<A>) => Effect.Effect<A>
-  /** Waits until there is room for a journal of this size, and notes it. */
-  readonly reserve: (bytes: number) => Effect.Effect<void>
-  /** Its journal has left the memory. */
-  readonly free: () => void
-  /** Notes the size of its journal. Returns false if the run should free its memory. */
-  readonly weigh: (bytes: number) => boolean
-  /** Gives the place up during a wait, and takes one again after it. `wait` gets the number of blocked runs. */
-  readonly leaveFor: (wait: (blocked: number) => Effect.Effect<unknown>, isBlocked?: boolean) => Effect.Effect<void>
-}
 
 /** `undecided`: the next round tries other answers of `since`. That shows whether the run is blocked. */
 type RoundEnd = "blocked" | "undecided" | void
@@ -85,6 +72,7 @@ export class OwnedRun {
   private isAway = false
   private readonly unseen: Unseen
   private readonly mailbox: Mailbox
+  private readonly work: MailboxWork
   private readonly place: Place
   private readonly changed = new Signal()
   private live: { readonly loaded: PassOutcomes.Loaded; readonly pass: Pass } | undefined
@@ -94,11 +82,8 @@ export class OwnedRun {
   private suspected: Deferred.Deferred<boolean> | undefined
   /** The backlog of a run that continues, for its next round. */
   private unread: UnreadEvents | undefined
-  /** One fiber at a time acts on the requests for a start. */
-  private starting: Semaphore.Semaphore | undefined
   /** For `waitForRoom`. */
   private news: Signal | undefined
-  private loadingEvents: Semaphore.Semaphore | undefined
   private isClosing = false
   private isHeld = false
   /** The writer has interrupted the round, because its journal is out of date. A closed client interrupts each round at once. */
@@ -119,6 +104,7 @@ export class OwnedRun {
     this.lock = lock
     this.unseen = unseen
     this.mailbox = mailbox
+    this.work = new MailboxWork(shared, address, mailbox)
     this.address = address
     this.place = place
   }
@@ -130,12 +116,12 @@ export class OwnedRun {
 
   private *rounds(): Effect.fn.Return<void> {
     while (!this.isClosing) {
-      if (this.hasStarts) {
-        yield* this.advanceStarts()
+      if (this.work.hasStarts) {
+        yield* this.work.advanceStarts(() => this.isClosing)
         continue
       }
-      if (RunMessages.unloaded(this.mailbox).length > 0) {
-        yield* this.loadEvents()
+      if (this.work.hasUnloaded) {
+        yield* this.work.loadEvents()
         continue
       }
       if (this.messages.length === 0) return
@@ -167,7 +153,7 @@ export class OwnedRun {
   onMessages(): void {
     this.news?.raise()
     if (this.live !== undefined) this.loadEventsBeside()
-    if (this.hasStarts && !this.isClosing) this.shared.fork(this.advanceStarts())
+    if (this.work.hasStarts && !this.isClosing) this.shared.fork(this.work.advanceStarts(() => this.isClosing))
     if (this.live !== undefined) this.wake(this.live.loaded, this.live.pass, [])
     else if (this.isAway || (this.blocks > 0 && this.messages.some((message) => !isStart(message)))) {
       this.changed.raise()
@@ -256,33 +242,10 @@ export class OwnedRun {
     return RunMessages.claimed(this.mailbox)
   }
 
-  private get hasStarts(): boolean {
-    return RunMessages.aboutStarts(this.mailbox).length > 0
-  }
-
-  private advanceStarts(): Effect.Effect<void> {
-    const { address, mailbox, shared } = this
-    this.starting ??= Semaphore.makeUnsafe(1)
-    return this.starting.withPermit(
-      Effect.whileLoop({
-        while: () => this.hasStarts && !this.isClosing,
-        body: () => RunMessages.advanceStarts(shared, address, mailbox),
-        step: () => {}
-      })
-    )
-  }
-
-  /** Reads the large events in its mailbox. */
-  private loadEvents(): Effect.Effect<void> {
-    const { address, mailbox, shared } = this
-    this.loadingEvents ??= Semaphore.makeUnsafe(1)
-    return this.loadingEvents.withPermit(RunMessages.loadEvents(shared, address, mailbox))
-  }
-
-  /** The same while its pass goes on. */
+  /** Reads the large events in its mailbox while its pass goes on. */
   private loadEventsBeside(): void {
-    if (RunMessages.unloaded(this.mailbox).length === 0) return
-    this.shared.fork(Effect.map(this.loadEvents(), () => this.onMessages()))
+    if (!this.work.hasUnloaded) return
+    this.shared.fork(Effect.map(this.work.loadEvents(), () => this.onMessages()))
   }
 
   private round(): Effect.Effect<RoundEnd> {
@@ -458,7 +421,7 @@ export class OwnedRun {
   }
 
   private *act(loaded: PassOutcomes.Loaded, verdict: string | undefined): Effect.fn.Return<RoundEnd> {
-    const { journal, journal: { events, head, result, start }, rows, shared, writer } = loaded
+    const { journal, journal: { events, head, start }, rows, shared, writer } = loaded
     const known = this.messages.filter(({ created }) => this.asleep !== undefined || created <= journal.revision)
     if (start === undefined || !RunMessages.isAwake(journal, known)) {
       return yield* RunMessages.dismiss(loaded, this.address, known)
@@ -472,13 +435,7 @@ export class OwnedRun {
     }
     this.isInDoubt ||= head?.isInDoubt === true
     if (start.steps !== undefined) yield* Restarts.unfold(writer, rows)
-    if (
-      result !== undefined || (head === undefined
-        ? (start.isListed ?? start.isDirect) !== true || events.has(control.restart)
-        : head.status !== "running" && head.status !== "blocked")
-    ) {
-      yield* this.markRunning(loaded)
-    }
+    if (!Transitions.isListedAsRunning(journal)) yield* Transitions.markRunning(loaded)
     const topics = RunMessages.receive(loaded, this.messages)
     if ([control.restart, control.skip].some((name) => events.has(name))) this.forgetPasses()
     if (events.has(control.restart)) {
@@ -489,15 +446,7 @@ export class OwnedRun {
       return yield* KeptChildren.release(shared, journal)
     }
     if (events.has(control.skip)) return yield* Restarts.skip(writer, rows)
-    if (events.has(control.kill)) {
-      const { exit } = events.get(control.kill)!
-      const kill = exit._tag === "Success" ? exit.value as Format.Kill | null : null
-      yield* Children.interruptAll(shared, journal, () => true, new Set(kill?.spared))
-      return yield* this.leave(
-        loaded,
-        PassOutcomes.finish(loaded, nothing, Exit.die(new Error("an operator has killed the workflow")))
-      )
-    }
+    if (events.has(control.kill)) return yield* this.leave(loaded, Transitions.kill(loaded))
     const stray = topics.find((topic) => topic.startsWith(Format.strayPrefix))?.slice(Format.strayPrefix.length)
     if (verdict !== undefined || stray !== undefined) {
       const error = new Error(stray ?? `${verdict}: its code seems to end the process`)
@@ -539,19 +488,6 @@ export class OwnedRun {
       yield* PassOutcomes.block(loaded, `the runner has no workflow ${Format.nameOf(this.address)}`)
     }
     return "blocked" as const
-  }
-
-  /** An event also wakes a run that is in the queue of a limit. It stays listed there. */
-  private markRunning({ journal, rows, writer }: PassOutcomes.Loaded): Effect.Effect<void> {
-    const { excused = [], failing, unreached } = journal.head ?? {}
-    const waiting = { limit: Admission.waitsFor(journal), failing }
-    // Only a resume has removed the result.
-    const passed = unreached !== undefined && journal.result === undefined && { excused: [...excused, ...unreached] }
-    return Effect.flatMap(
-      Clock.currentTimeMillis,
-      (since) =>
-        writer.commit((changes) => rows.setStatus(changes, { status: "running", since, ...passed }, undefined, waiting))
-    )
   }
 
   private *pass(

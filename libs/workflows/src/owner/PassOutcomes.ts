@@ -14,14 +14,14 @@ import * as Exits from "../journal/Exits.ts"
 import * as Failing from "../journal/Failing.ts"
 import * as Format from "../journal/Format.ts"
 import type { Journal } from "../journal/Journal.ts"
-import * as RunRequests from "../journal/RunRequests.ts"
+import * as RunRequests from "../requests/RunRequests.ts"
 import { isPending } from "../starts/StartRequests.ts"
 import type { RunWrites } from "./RunWrites.ts"
 import type { RunServices } from "./RunServices.ts"
 import type { Writer } from "./Writer.ts"
-import * as KeptChildren from "../journal/KeptChildren.ts"
+import * as KeptChildren from "../removal/KeptChildren.ts"
 import * as MistakeWarnings from "@dkv/shards/base/MistakeWarnings"
-import * as Layout1Sleeps from "../journal/Layout1Sleeps.ts"
+import * as Layout1Sleeps from "../requests/Layout1Sleeps.ts"
 
 /** A run whose journal is in memory. */
 export interface Loaded {

@@ -3,7 +3,7 @@
  * keeps out the actors or the children that it needs. A run that waits, or is blocked, has no place.
  */
 import { LoadQueue } from "./LoadQueue.ts"
-import { Unseen } from "../journal/StartBatches.ts"
+import { Unseen } from "../requests/StartBatches.ts"
 import { type Duration, Effect, type Fiber, Scope, Semaphore } from "effect"
 import type { InboxEntry } from "@dkv/shards/delivery/inbox/Mailboxes"
 import * as Limits from "@dkv/shards/base/Limits"
@@ -12,7 +12,8 @@ import { type Address, shardOf, workflowTypes } from "@dkv/shards/storage/Layout
 import type { Definition } from "../body/Body.ts"
 import { Cache } from "./Cache.ts"
 import { ReserveLock } from "@dkv/shards/storage/space/ReserveLock"
-import { type Place, OwnedRun } from "./OwnedRun.ts"
+import { OwnedRun } from "./OwnedRun.ts"
+import type { Place } from "./Place.ts"
 import type { RunServices } from "./RunServices.ts"
 
 /** A shard that this runner owns, with its runs that are in memory. */

@@ -9,7 +9,7 @@ import type { Address } from "@dkv/shards/storage/Layout"
 import * as Records from "@dkv/shards/storage/Records"
 import * as Format from "../journal/Format.ts"
 import type { Journal } from "../journal/Journal.ts"
-import * as RunRequests from "../journal/RunRequests.ts"
+import * as RunRequests from "../requests/RunRequests.ts"
 
 import { again, type Pass } from "../pass/Pass.ts"
 import * as NextRun from "../starts/NextRun.ts"

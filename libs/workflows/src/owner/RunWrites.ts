@@ -9,8 +9,8 @@ import * as EntryRows from "../journal/EntryRows.ts"
 import * as Folded from "../journal/Folded.ts"
 import * as Format from "../journal/Format.ts"
 import type { Journal } from "../journal/Journal.ts"
-import { listingOf } from "../journal/RunRequests.ts"
-import * as EventQueue from "../journal/EventQueue.ts"
+import { listingOf } from "../requests/RunRequests.ts"
+import * as EventQueue from "../requests/EventQueue.ts"
 import * as Rounds from "../journal/Rounds.ts"
 import * as StartRequests from "../starts/StartRequests.ts"
 import * as Streams from "@dkv/shards/streams/Format"
@@ -19,8 +19,8 @@ import * as Labels from "../journal/Labels.ts"
 import type { YoungRun } from "./YoungRun.ts"
 import * as Chunks from "../journal/Chunks.ts"
 import type * as Exits from "../journal/Exits.ts"
-import * as SharedLists from "../journal/short/SharedLists.ts"
-import * as ShortRuns from "../journal/short/ShortRuns.ts"
+import * as SharedLists from "../short/SharedLists.ts"
+import * as ShortRuns from "../short/ShortRuns.ts"
 import type { Reply } from "../starts/OfferedStart.ts"
 
 interface Waiting {
@@ -231,7 +231,7 @@ export class RunWrites {
     if (result?._tag === "Suspended" || head.status === "blocked") this.spill(changes)
   }
 
-  /** Ends a short run (`journal/short/ShortRuns.ts`). Returns false if this is none. */
+  /** Ends a short run (`short/ShortRuns.ts`). Returns false if this is none. */
   finishShort(changes: Changes, exit: Exits.Json): boolean {
     const { journal, journal: { entries, events, head, output, parents, start, unread }, layout, young } = this
     const isAlone = (head ?? output) === undefined && events.size + unread.size + parents.length === 0

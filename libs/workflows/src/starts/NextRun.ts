@@ -19,12 +19,12 @@ import { ranks } from "@dkv/shards/storage/space/Thresholds"
 import * as Records from "@dkv/shards/storage/Records"
 import type { Store } from "@dkv/shards/storage/Store"
 import * as Format from "../journal/Format.ts"
-import * as EventQueue from "../journal/EventQueue.ts"
-import * as RunRequests from "../journal/RunRequests.ts"
-import * as Seeds from "../journal/Seeds.ts"
+import * as EventQueue from "../requests/EventQueue.ts"
+import * as RunRequests from "../requests/RunRequests.ts"
+import * as Seeds from "../requests/Seeds.ts"
 import * as PreviousRun from "./PreviousRun.ts"
 import * as StartRequests from "./StartRequests.ts"
-import * as ShortRuns from "../journal/short/ShortRuns.ts"
+import * as ShortRuns from "../short/ShortRuns.ts"
 
 interface Request extends StartRequests.Stored {
   readonly key: string

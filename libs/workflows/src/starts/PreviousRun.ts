@@ -11,7 +11,7 @@ import * as StoredRequests from "@dkv/shards/storage/StoredRequests"
 import { indexIn, indexKeyOf, rangeOf } from "@dkv/shards/streams/Format"
 import * as Format from "../journal/Format.ts"
 import * as Labels from "../journal/Labels.ts"
-import * as RunRequests from "../journal/RunRequests.ts"
+import * as RunRequests from "../requests/RunRequests.ts"
 import * as StartRequests from "./StartRequests.ts"
 
 export interface Access extends RunRequests.Access {

@@ -16,9 +16,9 @@ import type { Address, Entity, Layout } from "@dkv/shards/storage/Layout"
 import * as Records from "@dkv/shards/storage/Records"
 import * as Exits from "../journal/Exits.ts"
 import * as Format from "../journal/Format.ts"
-import * as EventQueue from "../journal/EventQueue.ts"
-import * as IdempotencyReceipts from "../journal/IdempotencyReceipts.ts"
-import * as RunRequests from "../journal/RunRequests.ts"
+import * as EventQueue from "../requests/EventQueue.ts"
+import * as IdempotencyReceipts from "../requests/IdempotencyReceipts.ts"
+import * as RunRequests from "../requests/RunRequests.ts"
 
 export const choices = ["keep", "rerun", "replace"] as const
 export type IfExists = (typeof choices)[number]

@@ -14,12 +14,12 @@ import * as Task from "../body/Task.ts"
 import * as Exits from "../journal/Exits.ts"
 import * as Format from "../journal/Format.ts"
 import type { Journal } from "../journal/Journal.ts"
-import * as Removal from "../journal/Removal.ts"
-import * as RunRequests from "../journal/RunRequests.ts"
-import * as Seeds from "../journal/Seeds.ts"
+import * as Removal from "../removal/Removal.ts"
+import * as RunRequests from "../requests/RunRequests.ts"
+import * as Seeds from "../requests/Seeds.ts"
 import * as Records from "@dkv/shards/storage/Records"
 import type { ClusterError } from "effect/cluster"
-import * as ShortRuns from "../journal/short/ShortRuns.ts"
+import * as ShortRuns from "../short/ShortRuns.ts"
 
 export interface Child {
   readonly schemas: Exits.Schemas

@@ -15,13 +15,13 @@ import type { StepOfRun } from "@dkv/shards/storage/Records"
 import { type Body } from "../body/Body.ts"
 import { Around, type Job, repeaterOf, Within } from "../body/Task.ts"
 import * as Format from "../journal/Format.ts"
-import * as EventQueue from "../journal/EventQueue.ts"
-import * as RunRequests from "../journal/RunRequests.ts"
+import * as EventQueue from "../requests/EventQueue.ts"
+import * as RunRequests from "../requests/RunRequests.ts"
 import { Later, match, once } from "./ActorSteps.ts"
 import * as OriginalPayload from "./OriginalPayload.ts"
 import * as WaitSteps from "./WaitSteps.ts"
-import * as SingleEvents from "../journal/SingleEvents.ts"
-import * as Undelivered from "../journal/Undelivered.ts"
+import * as SingleEvents from "../requests/SingleEvents.ts"
+import * as Undelivered from "../requests/Undelivered.ts"
 
 export interface Parts extends RunRequests.Access {
   readonly reserve: Reserve

@@ -2,7 +2,7 @@
 import { Schedule } from "effect"
 import * as OptionChecks from "@dkv/shards/base/OptionChecks"
 import * as ValueText from "@dkv/shards/base/ValueText"
-import * as LimitRules from "../journal/LimitRules.ts"
+import * as LimitRules from "../limits/LimitRules.ts"
 
 type Limits = LimitRules.Rule | ReadonlyArray<LimitRules.Rule> | undefined
 

@@ -10,7 +10,7 @@ import * as Limits from "@dkv/shards/base/Limits"
 import type { Store } from "@dkv/shards/storage/Store"
 import * as Exits from "@dkv/workflows/journal/Exits"
 import * as Format from "@dkv/workflows/journal/Format"
-import * as RunRequests from "@dkv/workflows/journal/RunRequests"
+import * as RunRequests from "@dkv/workflows/requests/RunRequests"
 import { change, type Failure } from "../Application.ts"
 import { type Execution, type Filter, load, select } from "./RunQueries.ts"
 

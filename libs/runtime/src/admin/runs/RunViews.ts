@@ -5,7 +5,7 @@ import * as Failing from "@dkv/workflows/journal/Failing"
 import * as Format from "@dkv/workflows/journal/Format"
 import type { Journal } from "@dkv/workflows/journal/Journal"
 import * as Labels from "@dkv/workflows/journal/Labels"
-import type * as RunRequests from "@dkv/workflows/journal/RunRequests"
+import type * as RunRequests from "@dkv/workflows/requests/RunRequests"
 import type * as Rounds from "@dkv/workflows/journal/Rounds"
 import {
   type EarlierRound,

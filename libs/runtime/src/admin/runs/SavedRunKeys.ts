@@ -8,7 +8,7 @@ import { Workflow } from "effect/workflow"
 import * as Limits from "@dkv/shards/base/Limits"
 import type { Store } from "@dkv/shards/storage/Store"
 import * as Format from "@dkv/workflows/journal/Format"
-import * as RunRequests from "@dkv/workflows/journal/RunRequests"
+import * as RunRequests from "@dkv/workflows/requests/RunRequests"
 
 export interface Keyed {
   readonly name: string

@@ -1,11 +1,11 @@
-/** Lists the short runs that have no key below `run/` (`workflows/journal/short/ShortRuns.ts`), as if they had one. */
+/** Lists the short runs that have no key below `run/` (`workflows/short/ShortRuns.ts`), as if they had one. */
 import type { ClientError } from "@dkv/client"
 import { Effect, Stream } from "effect"
 import { part, timePart } from "@dkv/shards/storage/Layout"
 import type { Store } from "@dkv/shards/storage/Store"
 import * as Format from "@dkv/workflows/journal/Format"
 import * as SharedJournal from "@dkv/workflows/journal/SharedJournal"
-import * as SharedLists from "@dkv/workflows/journal/short/SharedLists"
+import * as SharedLists from "@dkv/workflows/short/SharedLists"
 import type * as Pages from "../Pages.ts"
 
 /** Those of one workflow with one status. */

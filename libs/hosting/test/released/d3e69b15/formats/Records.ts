@@ -83,7 +83,7 @@ const byKey: ReadonlyArray<readonly [key: RegExp, typesOf: (value: Json) => Read
   [/^start\//, is("workflows/src/starts/StartRequests.ts", "Stored")],
   [/^finished\//, is("shards/src/storage/Records.ts", "Finished")],
   [/^ended\//, is(journal, "Ended")],
-  [/^limit\/[^/]+$/, is("workflows/src/journal/Limiter.ts", "State")],
+  [/^limit\/[^/]+$/, is("workflows/src/limits/Limiter.ts", "State")],
   [/^limit\//, is("shards/src/storage/Layout.ts", "Address")],
   [/^output\//, ({ output }) => is("shards/src/streams/Format.ts", "Index")(output)],
   [/^stream\//, is("shards/src/streams/Format.ts", "Chunk")],

@@ -1,6 +1,6 @@
 /** Queues the events that repeat. Each one has a key beside the journal of its run, until a wait moves it into its entry. */
 import * as Values from "../large/Values.ts"
-import * as Exits from "./Exits.ts"
+import * as Exits from "../journal/Exits.ts"
 import * as Uploads from "../large/Uploads.ts"
 import { type ClientError, Transaction } from "@dkv/client"
 import { Clock, Data, Effect, Option } from "effect"
@@ -11,7 +11,7 @@ import { orPersistenceError } from "@dkv/shards/storage/Commits"
 import type { Address, Layout } from "@dkv/shards/storage/Layout"
 import * as Records from "@dkv/shards/storage/Records"
 import type { Store } from "@dkv/shards/storage/Store"
-import * as Format from "./Format.ts"
+import * as Format from "../journal/Format.ts"
 import { type Access, joinOrAttempt, startsInCommit } from "./RunRequests.ts"
 import * as IdempotencyReceipts from "./IdempotencyReceipts.ts"
 

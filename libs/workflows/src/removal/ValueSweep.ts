@@ -14,8 +14,8 @@ import { stepsOf } from "@dkv/shards/storage/Changes"
 import { type Entity, part, shardOf } from "@dkv/shards/storage/Layout"
 import * as Records from "@dkv/shards/storage/Records"
 import type { Store } from "@dkv/shards/storage/Store"
-import { idIn } from "./RunRequests.ts"
-import * as Undelivered from "./Undelivered.ts"
+import { idIn } from "../requests/RunRequests.ts"
+import * as Undelivered from "../requests/Undelivered.ts"
 import type { Header } from "../large/Uploads.ts"
 
 /** By the key of a header, a condition that holds while a record that names its value is unchanged. It saves the next search. */

@@ -9,7 +9,7 @@ import * as Changes from "@dkv/shards/storage/Changes"
 import type { Entity } from "@dkv/shards/storage/Layout"
 import * as Records from "@dkv/shards/storage/Records"
 import { clockOf, type Store } from "@dkv/shards/storage/Store"
-import * as Format from "./Format.ts"
+import * as Format from "../journal/Format.ts"
 
 export interface Keyed {
   readonly idempotencyKey?: string | undefined

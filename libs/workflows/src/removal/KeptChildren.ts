@@ -9,9 +9,9 @@ import * as Layout from "@dkv/shards/storage/Layout"
 import * as Records from "@dkv/shards/storage/Records"
 import type { Commits } from "@dkv/shards/storage/Commits"
 import type { Store } from "@dkv/shards/storage/Store"
-import * as Format from "./Format.ts"
-import type { Journal } from "./Journal.ts"
-import type * as RunRequests from "./RunRequests.ts"
+import * as Format from "../journal/Format.ts"
+import type { Journal } from "../journal/Journal.ts"
+import type * as RunRequests from "../requests/RunRequests.ts"
 
 const aheadMillis = 7 * 86_400_000
 

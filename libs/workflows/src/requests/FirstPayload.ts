@@ -9,7 +9,7 @@ import { ActorError } from "@dkv/shards/base/errors/ActorError"
 import { Context, Predicate, Record, type Schema } from "effect"
 import { hash } from "node:crypto"
 import { isDeepStrictEqual } from "node:util"
-import * as Format from "./Format.ts"
+import * as Format from "../journal/Format.ts"
 import type { Found } from "./RunRequests.ts"
 
 /** The payload as the caller has written it. Effect adds its defaults before the engine sees a payload. */

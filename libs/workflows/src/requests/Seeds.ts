@@ -25,7 +25,7 @@ import * as Records from "@dkv/shards/storage/Records"
 import { withRank } from "@dkv/shards/storage/space/Overdraft"
 import { ranks } from "@dkv/shards/storage/space/Thresholds"
 import type { Store } from "@dkv/shards/storage/Store"
-import * as Format from "./Format.ts"
+import * as Format from "../journal/Format.ts"
 
 export interface Secret {
   readonly value: string

@@ -1,6 +1,6 @@
 /** The limits of a step or a run, as a program gives them. */
 import * as Limits from "@dkv/shards/base/Limits"
-import type { Entry, Ticket } from "./Format.ts"
+import type { Entry, Ticket } from "../journal/Format.ts"
 import * as Names from "@dkv/shards/base/Names"
 
 export interface Rule {

@@ -10,7 +10,7 @@ import { stepsOf } from "@dkv/shards/storage/Changes"
 import { keyedAt, type Layout } from "@dkv/shards/storage/Layout"
 import * as Records from "@dkv/shards/storage/Records"
 import type { Store } from "@dkv/shards/storage/Store"
-import type * as Format from "./Format.ts"
+import type * as Format from "../journal/Format.ts"
 import { listingOf } from "./RunRequests.ts"
 import * as Seeds from "./Seeds.ts"
 

@@ -7,9 +7,9 @@ import type { Address } from "@dkv/shards/storage/Layout"
 import * as Records from "@dkv/shards/storage/Records"
 import type { Store } from "@dkv/shards/storage/Store"
 import * as StoredRequests from "@dkv/shards/storage/StoredRequests"
-import * as Exits from "./Exits.ts"
-import * as Format from "./Format.ts"
-import type { Journal } from "./Journal.ts"
+import * as Exits from "../journal/Exits.ts"
+import * as Format from "../journal/Format.ts"
+import type { Journal } from "../journal/Journal.ts"
 import * as RunRequests from "./RunRequests.ts"
 
 /** The entity that has the sleeps of a run. */

@@ -12,7 +12,7 @@ import { folders } from "@dkv/shards/storage/Folders"
 import { type Entity, idPart, isHashed, type Layout, part, timePart } from "@dkv/shards/storage/Layout"
 import * as Records from "@dkv/shards/storage/Records"
 import type { Store } from "@dkv/shards/storage/Store"
-import * as Format from "../Format.ts"
+import * as Format from "../journal/Format.ts"
 
 /** A run that has just completed. */
 export interface Completed {

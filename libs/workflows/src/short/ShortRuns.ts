@@ -15,9 +15,9 @@ import type { Changes } from "@dkv/shards/storage/Changes"
 import { type Commits, orPersistenceError } from "@dkv/shards/storage/Commits"
 import * as Records from "@dkv/shards/storage/Records"
 import type { Store } from "@dkv/shards/storage/Store"
-import * as Format from "../Format.ts"
-import * as RunRequests from "../RunRequests.ts"
-import * as Seeds from "../Seeds.ts"
+import * as Format from "../journal/Format.ts"
+import * as RunRequests from "../requests/RunRequests.ts"
+import * as Seeds from "../requests/Seeds.ts"
 import * as SharedLists from "./SharedLists.ts"
 
 export const completedOf = (

@@ -1,8 +1,8 @@
 /** Sends an event that does not repeat. One that no run can take is refused, so that its sender does not report a success. */
 import { Effect, Option } from "effect"
-import * as Exits from "./Exits.ts"
+import * as Exits from "../journal/Exits.ts"
 import * as EventQueue from "./EventQueue.ts"
-import type * as Format from "./Format.ts"
+import type * as Format from "../journal/Format.ts"
 import * as IdempotencyReceipts from "./IdempotencyReceipts.ts"
 import * as RunRequests from "./RunRequests.ts"
 import * as Undelivered from "./Undelivered.ts"

@@ -8,7 +8,7 @@ import type { Notice } from "@dkv/shards/storage/Changes"
 import { type Message, tag } from "@dkv/shards/storage/encoding/Message"
 import type { Address } from "@dkv/shards/storage/Layout"
 import * as Records from "@dkv/shards/storage/Records"
-import * as Format from "./Format.ts"
+import * as Format from "../journal/Format.ts"
 import type { Store } from "@dkv/shards/storage/Store"
 
 export const type = "dkv/Undelivered"
