@@ -1,16 +1,13 @@
 /** What runs do after a restore: lost ones get the same keys again, and all wait for an operator. */
-import { makeDisk } from "@dkv/fixtures/Disks"
-import { listOf, start } from "@dkv/fixtures/Members"
-import { ApplicationHolds, Restore } from "@dkv/member"
-import { BackupFile } from "@dkv/protocol"
+import { ApplicationHolds } from "@dkv/member"
 import * as Limits from "@dkv/shards/base/Limits"
 import { assert } from "@effect/vitest"
 import { Effect, Latch, Layer, Option, Random, Schema, Stream } from "effect"
 import { Rpc } from "effect/rpc"
 import { DurableDeferred, Workflow } from "effect/workflow"
-import { createHash, randomUUID } from "node:crypto"
+import { randomUUID } from "node:crypto"
 import { Actor, type Actors, Workflows } from "../src/index.ts"
-import { fileOf } from "./Backups.ts"
+import * as Backups from "./Backups.ts"
 import * as Runners from "./Runners.ts"
 import { test } from "./Virtual.ts"
 
@@ -78,16 +75,9 @@ const open = Effect.fnUntraced(function*(options: Partial<Actors.Options> = {}, 
   const restore = Effect.fnUntraced(
     function*(bytes: Uint8Array, { downMillis = 0, holds = false, isAutomatic = false } = {}) {
       yield* Effect.andThen(member.stop, Effect.sleep(downMillis))
-      const disk = makeDisk()
       const held: Array<string> = []
-      const seat = { name: "a", peerAddress: "a:2380", clientAddress: "a", initialCluster: listOf(["a"]) }
-      yield* Restore.run(
-        { log: disk.parts.log!, state: disk.parts.state! },
-        { ...seat, initialClusterState: "new", forceNewCluster: false },
-        (onPart) => Effect.provide(Effect.scoped(BackupFile.read("", createHash("sha256"), onPart)), fileOf(bytes)),
-        holds ? ApplicationHolds.commands(held) : isAutomatic ? ApplicationHolds.graces : undefined
-      ).pipe(Effect.provide(disk.parts.record!))
-      member = yield* start("a", ["a"], undefined, disk)
+      const commands = holds ? ApplicationHolds.commands(held) : isAutomatic ? ApplicationHolds.graces : undefined
+      member = yield* Backups.restore(bytes, commands)
       isRestored = true
       // The runner needs a new lease.
       yield* Effect.andThen(member.ready, Effect.sleep(30_000))

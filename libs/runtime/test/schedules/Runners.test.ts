@@ -1,17 +1,12 @@
 /** Schedules on several runners: in deploys, outages, holds, a full store and a restore. */
 import { ClientError } from "@dkv/client"
-import { makeDisk } from "@dkv/fixtures/Disks"
-import { listOf, start } from "@dkv/fixtures/Members"
-import { Restore } from "@dkv/member"
-import { BackupFile } from "@dkv/protocol"
 import * as Limits from "@dkv/shards/base/Limits"
 import { assert } from "@effect/vitest"
 import { Clock, Deferred, Effect, Layer, Schema, Stream } from "effect"
 import { Workflow } from "effect/workflow"
-import { createHash } from "node:crypto"
 import { Actors, Schedules, Workflows } from "../../src/index.ts"
 import * as App from "../../src/promise/App.ts"
-import { fileOf } from "../Backups.ts"
+import * as Backups from "../Backups.ts"
 import * as Runners from "../Runners.ts"
 import { failureOf, test } from "../Virtual.ts"
 
@@ -169,14 +164,7 @@ test("a time that runs again after a restore has the same step keys", () =>
     seen.length = 0
     yield* Effect.andThen(Effect.sleep(4000), member!.stop)
     const lost = seen.splice(0)
-    const disk = makeDisk()
-    const seat = { name: "a", peerAddress: "a:2380", clientAddress: "a", initialCluster: listOf(["a"]) }
-    yield* Restore.run(
-      { log: disk.parts.log!, state: disk.parts.state! },
-      { ...seat, initialClusterState: "new", forceNewCluster: false },
-      (onPart) => Effect.provide(Effect.scoped(BackupFile.read("", createHash("sha256"), onPart)), fileOf(bytes))
-    ).pipe(Effect.provide(disk.parts.record!))
-    yield* Effect.andThen(start("a", ["a"], undefined, disk), Effect.sleep(30_000))
+    yield* Effect.andThen(Backups.restore(bytes), Effect.sleep(30_000))
     assert.isAtLeast(lost.length, 3)
     assert.includeDeepMembers(seen, lost)
   }), 120_000)
