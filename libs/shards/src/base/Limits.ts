@@ -81,9 +81,10 @@ export const messageOverheadBytes = 2048
 export const inlineBytesMax: number = recordBytesMax - 2 * messageOverheadBytes
 /** The JSON of a large value. A text of 16 MiB still fits with its quotes, and with some fields around it. */
 export const valueBytesMax: number = 16 * 1024 * 1024 + messageOverheadBytes
-/** Each part is a commit, and other commits wait for those in flight. */
+/** Each part is a commit, and other commits wait for it. */
 export const partBytes: number = 256 * 1024
-export const partsInFlightMax = 1
+/** A longer string of a large value is not copied. */
+export const longStringLength = 4096
 /** The parts of a writer that has crashed stay for this time. A handler must commit within the second time after it has sent a large value. */
 export const pinMillis = 30_000
 export const handlerPinMillis = 300_000

@@ -32,8 +32,13 @@ export const packed = (exit: Json, inlineBytesMax?: number): Json => {
   const large = exit._tag === "Success" && exit.large === undefined
     ? Values.pack(exit.value, inlineBytesMax)
     : undefined
-  return large === undefined ? exit : { _tag: "Success", value: unreadable, large }
+  return large === undefined ? exit : ofReference(large)
 }
+
+export const ofReference = (large: Values.Reference): Json => ({ _tag: "Success", value: unreadable, large })
+
+/** Its owner packs such a result beside other work. */
+export const hasLongStrings = (exit: Json): boolean => exit._tag === "Success" && Values.hasLongStrings(exit.value)
 
 /** It is no valid number. So a caller of 0.3.0 fails with this text, and does not take it for the result. */
 const unreadable = { $bigint: "a value above 1 MiB, which needs dkv 0.4" }

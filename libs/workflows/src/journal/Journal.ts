@@ -42,6 +42,8 @@ export class Journal {
   readonly revision: number
   /** Its size in the store, without the unread events. */
   bytes = 0
+  /** About the size of the results that have no reference yet. */
+  unpackedBytes = 0
   hasLayout1Steps = false
   /** The large values of its start, its steps and its single events. */
   private readonly counted = new Set<Reference>()
@@ -56,7 +58,7 @@ export class Journal {
 
   /** About its size in memory. Each value in JSON takes a few words once it is parsed, and the body has a copy. */
   get weight(): number {
-    return this.bytes + 48 * this.values + this.unread.weight
+    return this.bytes + this.unpackedBytes + 48 * this.values + this.unread.weight
   }
 
   get hasLarge(): boolean {

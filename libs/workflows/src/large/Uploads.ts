@@ -7,7 +7,7 @@
  * 4. It revokes the lease. After a crash, the lease ends by itself.
  */
 import { Client, ClientError, Lease, Transaction } from "@dkv/client"
-import { Array as Arr, Effect, type Scope } from "effect"
+import { Effect, type Scope } from "effect"
 import { PayloadError } from "@dkv/shards/base/errors/PayloadError"
 import * as Limits from "@dkv/shards/base/Limits"
 import * as RuntimeClock from "@dkv/shards/base/time/RuntimeClock"
@@ -18,6 +18,7 @@ import * as Records from "@dkv/shards/storage/Records"
 import * as SharedSettings from "@dkv/shards/storage/SharedSettings"
 import type { Store } from "@dkv/shards/storage/Store"
 import type { ClusterError } from "effect/cluster"
+import * as Text from "./Text.ts"
 import * as Values from "./Values.ts"
 
 /** The value of a header. */
@@ -100,16 +101,17 @@ const write = Effect.fnUntraced(function*(
   const pin = { key, revision: begun.revision }
   const count = Math.ceil(bytes / Limits.partBytes)
   if (begun.results.count === count) return { pin, revision: begun.revision }
-  const putPart = (at: number): Effect.Effect<number, ClientError> => {
-    const part = Values.textOf(reference)!.subarray(at * Limits.partBytes, (at + 1) * Limits.partBytes)
-    const stored = client.transact({
+  let at = 0
+  let { revision } = begun
+  for (const part of Text.parts(Values.textOf(reference)!)) {
+    const stored = yield* client.transact({
       if: [Transaction.modRevision(key, "=", pin.revision)],
-      then: { part: Transaction.put(prefix + String(at).padStart(4, "0"), part) }
+      then: { part: Transaction.put(prefix + String(at++).padStart(4, "0"), part) }
     })
-    return Effect.flatMap(stored, ({ revision, succeeded }) => succeeded ? Effect.succeed(revision) : lostPin())
+    if (!stored.succeeded) return yield* lostPin()
+    revision = stored.revision
   }
-  const revisions = yield* Effect.forEach(Arr.range(0, count - 1), putPart, { concurrency: Limits.partsInFlightMax })
-  return { pin, revision: Math.max(...revisions) }
+  return { pin, revision }
 })
 
 /** Such a runner would take the record for one without a value. */

@@ -7,10 +7,11 @@
  */
 import type { ClientError } from "@dkv/client"
 import { Effect, Stream } from "effect"
-import { hash } from "node:crypto"
+import { createHash } from "node:crypto"
 import * as Limits from "@dkv/shards/base/Limits"
 import type { Entity } from "@dkv/shards/storage/Layout"
 import type { Store } from "@dkv/shards/storage/Store"
+import * as Text from "./Text.ts"
 
 export interface Reference {
   readonly hash: string
@@ -21,21 +22,38 @@ export interface Reference {
 
 /** What this process has of each reference. It is beside the reference, so no record can get it by mistake. */
 const values = new WeakMap<Reference, unknown>()
-const texts = new WeakMap<Reference, Buffer>()
+const texts = new WeakMap<Reference, Text.Text>()
 
 /** Returns a reference if the JSON of this value has more than `inlineBytesMax`. */
 export const pack = (value: unknown, inlineBytesMax: number = Limits.inlineBytesMax): Reference | undefined => {
+  if (hasLongStrings(value)) return Effect.runSync(measure(Text.of(value), Effect.void))
   const json = JSON.stringify(value ?? null)
   // UTF-8 has up to three bytes for each unit of UTF-16.
   if (3 * json.length <= inlineBytesMax || Buffer.byteLength(json) <= inlineBytesMax) return undefined
-  const text = Buffer.from(json)
-  const reference = { hash: hash("sha256", text, "base64url"), bytes: text.length }
-  texts.set(reference, text)
-  return reference
+  return Effect.runSync(measure(Text.ofJson(json), Effect.void))
 }
 
+/** Whether its long strings alone make a value large. */
+export const hasLongStrings = (value: unknown): boolean => Text.longLengthOf(value) > Limits.inlineBytesMax
+
+/** Like `pack`, but other work gets a turn after each part. */
+export const packInTurns = (text: Text.Text): Effect.Effect<Reference> => measure(text, Effect.yieldNow)
+
+const measure = Effect.fnUntraced(function*(text: Text.Text, pause: Effect.Effect<void>): Effect.fn.Return<Reference> {
+  const hash = createHash("sha256")
+  let bytes = 0
+  for (const part of Text.parts(text)) {
+    hash.update(part)
+    bytes += part.length
+    yield* pause
+  }
+  const reference = { hash: hash.digest("base64url"), bytes }
+  texts.set(reference, text)
+  return reference
+})
+
 /** The JSON of a reference that `pack` has made. Any other comes from a record, which keeps its parts. */
-export const textOf = (reference: Reference): Buffer | undefined => texts.get(reference)
+export const textOf = (reference: Reference): Text.Text | undefined => texts.get(reference)
 
 /** Keeps the value in the place of its JSON, once the parts are pinned. So results that wait for their turn take their size only once. */
 export const dropText = (reference: Reference): void => {
@@ -48,7 +66,7 @@ export const isLoaded = (reference: Reference): boolean => values.has(reference)
 /** It throws unless the value is loaded. */
 export const valueOf = (reference: Reference): unknown => {
   if (!isLoaded(reference)) throw new Error("dkv has not loaded a large value, so please report this")
-  if (!values.has(reference)) values.set(reference, JSON.parse(texts.get(reference)!.toString()))
+  if (!values.has(reference)) values.set(reference, Text.parse(texts.get(reference)!))
   return values.get(reference)
 }
 

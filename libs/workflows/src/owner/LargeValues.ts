@@ -8,7 +8,8 @@ import { withRank } from "@dkv/shards/storage/space/Overdraft"
 import type { Quota } from "@dkv/shards/storage/space/Quota"
 import type { Journal } from "../journal/Journal.ts"
 import * as Uploads from "../large/Uploads.ts"
-import type * as Values from "../large/Values.ts"
+import * as Text from "../large/Text.ts"
+import * as Values from "../large/Values.ts"
 import type { RunServices } from "./RunServices.ts"
 
 export interface Setting {
@@ -29,6 +30,18 @@ export class LargeValues {
 
   constructor(setting: Setting) {
     this.setting = setting
+  }
+
+  /** Takes the value as it is now, and packs it in its turn. Its memory counts at once, so further runs wait. */
+  pack(value: unknown): Effect.Effect<Values.Reference> {
+    const { journal, onGrowth, shared: { uploads } } = this.setting
+    const bytes = Text.longLengthOf(value)
+    const packing = uploads.withPermit(Values.packInTurns(Text.of(value)))
+    return Effect.suspend(() => {
+      journal.unpackedBytes += bytes
+      onGrowth()
+      return Effect.ensuring(packing, Effect.sync(() => void (journal.unpackedBytes -= bytes)))
+    })
   }
 
   /** Stores the parts of a value, and returns a revision that has them all. They stay at least until the round ends. */

@@ -39,7 +39,9 @@ export const finish = Effect.fnUntraced(function*(run: Loaded, schemas: Exits.Sc
   const { journal, rows, shared: { counts, nextId, store }, writer } = run
   const [title, { address }] = [Format.titleOf(journal.start!), journal.start!.envelope]
   const encoded = yield* Effect.exit(Exits.encode(schemas, given))
-  let exit = Exits.limited(Exit.isSuccess(encoded) ? encoded.value : Exits.ofEncoded(encoded), title)
+  let exit = Exit.isSuccess(encoded) ? encoded.value : Exits.ofEncoded(encoded)
+  if (Exits.hasLongStrings(exit)) exit = Exits.ofReference(yield* run.large.pack((exit as Exits.Success).value))
+  exit = Exits.limited(exit, title)
   if (exit.large !== undefined) {
     exit = { ...exit, large: { ...exit.large, revision: yield* run.large.keep(exit.large) } }
   }

@@ -30,6 +30,7 @@ export const of = (
     if (failing !== undefined || (listed && keyOf(listed)) === keyOf(entry)) rows.setFailing(changes, failing)
   }
   return {
+    pack: (value) => large.pack(value),
     keep: (reference) => Effect.map(large.keep(reference), () => Values.dropText(reference)),
     note: ({ ended, entries, labels, turn, unread }, appended, done) => {
       const taken = ended?.entry.taken

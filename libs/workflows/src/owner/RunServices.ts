@@ -27,7 +27,7 @@ export interface RunServices extends Access {
     run: { readonly requestId: string; readonly title: string; readonly left: Deferred.Deferred<boolean> }
   ) => Effect.Effect<string | undefined>
   readonly cache: Cache
-  /** One large value is written at a time, so that small commits get their turns. */
+  /** One large value is packed or written at a time, so that small commits get their turns. */
   readonly uploads: Semaphore.Semaphore
   readonly youngRuns: YoungRuns
   readonly reserveLock: ReserveLock

@@ -28,6 +28,8 @@ export interface Owner extends Host {
   /** Calls back when the entries that the core has noted are committed. */
   readonly afterNotes: (next: () => void) => void
   readonly append: Write
+  /** Packs a result with long strings. */
+  readonly pack: (value: unknown) => Effect.Effect<Reference>
   /** Stores the parts of a large result. */
   readonly keep: (reference: Reference) => Effect.Effect<unknown>
   /** The monotonic time. */
@@ -99,7 +101,8 @@ export class AttemptRunner {
   /** An activity may never end, and must not hold up the undoing of its run for ever. */
   bound(step: Step): void {
     const running = this.all.get(step)
-    if (running === undefined || step.request.kind !== "activity") return
+    // A result that waits to be stored must not be cancelled.
+    if (running?.job === undefined || step.request.kind !== "activity") return
     running.timeoutAt = this.owner.elapsed() + Limits.stepMillis
     this.owner.checkAt(running.timeoutAt)
   }
@@ -167,7 +170,6 @@ export class AttemptRunner {
       running.timeoutAt = now + (task.timeoutMillis ?? Infinity)
       owner.checkAt(Math.min(running.slowAt, running.timeoutAt))
     }
-    if (!step.isAwaited) this.bound(step)
     const appender = (): Appender =>
       running.appender ??= new Appender((step.entry.attempts ?? task).firstName ?? task.name, key, owner.append)
     if (step.entry.hasAppended === true) appender().replaceEarlier()
@@ -197,6 +199,7 @@ export class AttemptRunner {
           ? this.end(step, running, ended)
           : owner.input({ _tag: "CleanedUp", attempt: step })
     }
+    if (!step.isAwaited) this.bound(step)
     running.cancel = undefined
     const cancel = AsyncContexts.within(
       task.asyncContext ?? AsyncContexts.rootOf(dependencies.context),
@@ -208,6 +211,9 @@ export class AttemptRunner {
 
   private end(step: Step, running: Running, given: Task.Ended): void {
     const { limiter, lock } = this.dependencies
+    running.slowAt = running.timeoutAt = Infinity
+    running.job = undefined
+    if (given._tag === "Result" && Exits.hasLongStrings(given.exit)) return this.pack(step, running, given)
     let attempted = given
     if (given._tag === "Error" && running.hasTimedOut) {
       attempted = {
@@ -228,8 +234,6 @@ export class AttemptRunner {
       if (attempted.changes !== undefined) this.changes.set(step, attempted.changes)
       this.owner.input({ _tag: "Attempted", step, attempted })
     }
-    running.slowAt = running.timeoutAt = Infinity
-    running.job = undefined
     const release = (): void => {
       if (step.entry.ticket === undefined) report()
       else this.fork(running, limiter.release(lock, step.entry.ticket), report)
@@ -237,6 +241,11 @@ export class AttemptRunner {
     const large = attempted._tag === "Result" ? attempted.exit.large : undefined
     if (large === undefined) release()
     else this.fork(running, this.owner.keep(large), release)
+  }
+
+  private pack(step: Step, running: Running, { exit, ...rest }: Extract<Task.Ended, { _tag: "Result" }>): void {
+    const packing = this.owner.pack((exit as Exits.Success).value)
+    this.fork(running, packing, (large) => this.end(step, running, { ...rest, exit: Exits.ofReference(large) }))
   }
 
   private fork<A>(running: Running, effect: Effect.Effect<A>, next: (value: A) => void): void {

@@ -1,5 +1,6 @@
 /** Replays a journal as its owner would, but no step works and nothing is stored. A step without a result just waits. */
 import { Context, Effect, Scheduler, Scope } from "effect"
+import * as Values from "../large/Values.ts"
 import type { Lock } from "@dkv/shards/storage/Commits"
 import type { Definition } from "../body/Body.ts"
 import type { Task, Work } from "../body/Task.ts"
@@ -92,6 +93,7 @@ const ownerOf = ({ dependencies: { pacing }, state: { journal } }: Pass): Owner 
     note: (_note, _appended, done) => commits.scheduleTask(done, 0),
     store: (_entry, _own, done) => commits.scheduleTask(() => done("committed"), 0),
     append: ignore,
+    pack: (value) => Effect.succeed(Values.pack(value)!),
     keep: () => Effect.void,
     onReplayed: ignore,
     markUndoing: ({ finalizers }, failure) =>

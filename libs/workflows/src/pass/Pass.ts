@@ -38,6 +38,7 @@ export interface Owner {
     done: (stored: Extract<Input, { readonly _tag: "Stored" }>["stored"]) => void
   ) => void
   readonly append: Write
+  readonly pack: JobsOwner["pack"]
   readonly keep: JobsOwner["keep"]
   /** Called when the replay is over. */
   readonly onReplayed: (now: number) => void
@@ -91,6 +92,7 @@ export class Pass {
       ...host,
       elapsed,
       append: (...all) => this.awake!.owner.append(...all),
+      pack: (value) => this.awake!.owner.pack(value),
       keep: (reference) => this.awake!.owner.keep(reference),
       checkAt: (at) => this.alarms.elapsed.set(at),
       afterNotes: (next) => this.afterNote === undefined ? next() : void this.afterNote.push(next)
