@@ -16,6 +16,7 @@ const samples: Record<string, unknown> = {
   "strings in fields whose names are numbers": { b: long("b"), 2: long("2"), 1: [null, long("1"), "short"] },
   "fields with special names": JSON.parse(`{"__proto__":"${long("p")}","toJSON":"${long("t")}"}`),
   "a long name, and a field without a value": { [long("n")]: long("v"), none: undefined },
+  "the mark of a long string": ["<long>", long("a"), { "<long><long>": "x<long><long><long>" }, long("<long>")],
   "many small values": Array.from({ length: 100_000 }, (_, id) => ({ id, name: "€" }))
 }
 

@@ -4,17 +4,15 @@
  * Most large values are a few long strings, such as a report or the base64 of a file. A string cannot change, so it needs no copy. Its
  * JSON is made part by part, and is never parsed. So such a value takes its size only once, and holds up the event loop only briefly.
  */
-import { randomUUID } from "node:crypto"
 import * as Limits from "@dkv/shards/base/Limits"
 
 export interface Text {
   /** The JSON before, between and after `strings`, with their quotes. */
   readonly outline: ReadonlyArray<Buffer>
   readonly strings: ReadonlyArray<string>
+  /** Stands for one of `strings`. The outline does not have it. */
+  readonly mark: string
 }
-
-/** Stands for a long string. It never leaves this file, so no value has it. */
-const mark = randomUUID()
 
 const isLong = (text: string): boolean => text.length > Limits.longStringLength
 
@@ -27,15 +25,18 @@ export const longLengthOf = (value: unknown): number => {
   return length
 }
 
-export const ofJson = (json: string): Text => ({ outline: [Buffer.from(json)], strings: [] })
+export const ofJson = (json: string): Text => ({ outline: [Buffer.from(json)], strings: [], mark: "" })
 
-export const of = (value: unknown): Text => {
+export const of = (value: unknown, mark: string = "<long>"): Text => {
   const strings: Array<string> = []
   const marked = mapStrings(value, (text) => isLong(text) ? (strings.push(text), mark) : text)
-  return { outline: JSON.stringify(marked).split(mark).map((json) => Buffer.from(json)), strings }
+  const outline = JSON.stringify(marked).split(mark)
+  // The value itself has the mark.
+  if (outline.length > strings.length + 1) return of(value, mark + mark)
+  return { outline: outline.map((json) => Buffer.from(json)), strings, mark }
 }
 
-export const parse = ({ outline, strings }: Text): unknown => {
+export const parse = ({ mark, outline, strings }: Text): unknown => {
   const marked: unknown = JSON.parse(outline.join(mark))
   const rest = strings.values()
   return strings.length === 0 ? marked : mapStrings(marked, (text) => text === mark ? rest.next().value! : text)
