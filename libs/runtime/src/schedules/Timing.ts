@@ -7,26 +7,11 @@ export type Timing = { readonly cron: CronExpressions.Stored } | { readonly ever
 /** Returns the first time after the given one. */
 export type Next = (after: number) => number
 
-/** No zone with daylight saving time skips more. */
-const skippedMillisMax = 3 * 3_600_000
-
 /** Parses once, for many times. */
-export const nextOf = (timing: Timing): Next => {
-  if ("everyMillis" in timing) return (after) => (Math.floor(after / timing.everyMillis) + 1) * timing.everyMillis
-  const [expression, timeZone] = timing.cron
-  const usual = CronExpressions.nextOf(timing.cron)
-  const zoned = zonedIn(timeZone)
-  const offsetAt = (time: number): number => DateTime.zonedOffset(zoned(time))
-  // The clocks go from 02:00 to 03:00, so 02:30 is due at 03:30. Asked at 03:10, `Cron` gives the next day.
-  return (after) => {
-    const earlier = after - skippedMillisMax
-    const offsetBefore = offsetAt(earlier)
-    const skippedMillis = offsetAt(after) - offsetBefore
-    if (skippedMillis <= 0) return usual(after)
-    const moved = CronExpressions.next([expression, DateTime.zonedOffsetIso(zoned(earlier))], after)
-    return offsetAt(moved - skippedMillis) === offsetBefore ? Math.min(moved, usual(after)) : usual(after)
-  }
-}
+export const nextOf = (timing: Timing): Next =>
+  "cron" in timing
+    ? CronExpressions.nextOf(timing.cron)
+    : (after) => (Math.floor(after / timing.everyMillis) + 1) * timing.everyMillis
 
 export const isSame = (one: Timing, other: Timing): boolean => JSON.stringify(one) === JSON.stringify(other)
 

@@ -18,15 +18,55 @@ export const read = (expression: string, timeZone: string, now: number): Stored 
   return [text, timeZone]
 }
 
-/** When the clocks go back, an hour comes twice. A schedule for all hours runs in both, and any other only in the first. */
-export const nextOf = (stored: Stored): (after: number) => number => {
-  const once = Cron.parseUnsafe(...stored)
-  const isHourly = once.hours.size === 0 || once.hours.size === 24
-  const cron = isHourly ? Cron.parseUnsafe(...stored, { onDstOverlap: "both" }) : once
-  return (after) => Cron.next(cron, after).getTime()
+/**
+ * Parses once, for many times. The function returns the first time after the given one.
+ *
+ * When the clocks go forward, a skipped time keeps the old offset: 02:30 is due at 03:30. When they go back, an hour comes twice. A
+ * schedule for all hours runs in both, and any other only in the first.
+ *
+ * `Cron` gets no zone, because it loses skipped times: asked at 03:10, it gives the next day for 02:30.
+ */
+export const nextOf = ([expression, timeZone]: Stored): (after: number) => number => {
+  const cron = Cron.parseUnsafe(expression, DateTime.zoneMakeOffset(0))
+  const isHourly = cron.hours.size === 0 || cron.hours.size === 24
+  const offsetAt = offsetsOf(timeZone)
+  const nextWith = (offset: number, after: number): number => Cron.next(cron, after + offset).getTime() - offset
+  /** It is exact up to `shiftMillisMax` ahead. A later time may have another offset. */
+  const nextNear = (after: number): number => {
+    const oldOffset = offsetAt(after - shiftMillisMax)
+    const newOffset = offsetAt(after + shiftMillisMax)
+    const oldTime = nextWith(oldOffset, after)
+    if (oldOffset === newOffset) return oldTime
+    const changeAt = firstChange(offsetAt, after - shiftMillisMax, after + shiftMillisMax)
+    const oldEndsAt = changeAt + Math.max(newOffset - oldOffset, 0)
+    const newBeginsAt = isHourly ? changeAt : changeAt + Math.max(oldOffset - newOffset, 0)
+    const newTime = nextWith(newOffset, Math.max(after, newBeginsAt - 1))
+    return oldTime < oldEndsAt ? Math.min(oldTime, newTime) : newTime
+  }
+  return function next(after): number {
+    const time = nextNear(Math.floor(after))
+    return time <= after + shiftMillisMax ? time : next(time - shiftMillisMax)
+  }
 }
 
 export const next = (stored: Stored, after: number): number => nextOf(stored)(after)
+
+/** Daylight saving time shifts the clocks of each zone by less. */
+const shiftMillisMax = 3 * 3_600_000
+
+const offsetsOf = (timeZone: string): (time: number) => number => {
+  const zone = Option.getOrThrow(DateTime.zoneFromString(timeZone))
+  return (time) => DateTime.zonedOffset(DateTime.setZone(DateTime.makeUnsafe(time), zone))
+}
+
+/** The first time that has the offset of `until`. `from` has another one. */
+const firstChange = (offsetAt: (time: number) => number, from: number, until: number): number => {
+  if (until - from <= 1) return until
+  const middle = Math.floor((from + until) / 2)
+  return offsetAt(middle) === offsetAt(from)
+    ? firstChange(offsetAt, middle, until)
+    : firstChange(offsetAt, from, middle)
+}
 
 const form = `write minute, hour, day, month and weekday, such as "30 9 * * MON-FRI", or a name such as "@daily"`
 
