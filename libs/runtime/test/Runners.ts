@@ -16,7 +16,7 @@ export interface Faulty {
   /** The level that its cluster seems to have. */
   readonly level?: number
   /** Wraps each transaction. */
-  readonly around?: <A>(commit: Effect.Effect<A, ClientError>) => Effect.Effect<A, ClientError>
+  readonly around?: <A>(commit: Effect.Effect<A, ClientError>, transaction: object) => Effect.Effect<A, ClientError>
   /** Holds up each delivery of a watch. */
   readonly watchDelay?: Effect.Effect<void>
   /** Holds up each single delete. */
@@ -55,7 +55,8 @@ export const make = Effect.gen(function*() {
         ...faulty.hasNoTunnels === true
           ? Object.fromEntries(Object.entries(connected.client)) as unknown as Client.Service
           : connected.client,
-        transact: (transaction, callOptions) => around(connected.client.transact(transaction, callOptions)),
+        transact: (transaction, callOptions) =>
+          around(connected.client.transact(transaction, callOptions), transaction),
         ...level && { status: Effect.map(connected.client.status, (status) => ({ ...status, level })) },
         ...deleteDelay && { delete: (key) => Effect.andThen(deleteDelay, connected.client.delete(key)) },
         ...followDelay && {

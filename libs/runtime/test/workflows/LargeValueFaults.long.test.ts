@@ -2,8 +2,8 @@
 import { ClientError } from "@dkv/client"
 import * as Limits from "@dkv/shards/base/Limits"
 import { assert } from "@effect/vitest"
-import { Deferred, Effect, Schema, Stream } from "effect"
-import { DurableDeferred, Workflow } from "effect/workflow"
+import { Clock, Deferred, Effect, Predicate, Schema, Stream } from "effect"
+import { Activity, DurableDeferred, Workflow } from "effect/workflow"
 import { Workflows } from "../../src/index.ts"
 import * as Backups from "../Backups.ts"
 import * as Runners from "../Runners.ts"
@@ -118,6 +118,38 @@ test("a large result waits in a full store, and its step runs once", () =>
     assert.strictEqual(yield* run(finish("a")), "a, draft 1, annex")
     yield* isSwept(1)
   }), 200_000)
+
+test(
+  "a failure beside an activity waits for its large result, however long the upload takes",
+  () =>
+    Effect.gen(function*() {
+      const Order = Workflow.make("Order", { payload: {}, error: Schema.String, idempotencyKey: () => "one" })
+      const undone: Array<string> = []
+      const slowMillis = Limits.stepMillis + 60_000
+      const isHeader = (transaction: object): boolean =>
+        "then" in transaction && Predicate.hasProperty(transaction.then, "header")
+      const scan = Activity.make({ name: "scan", success: Schema.String, execute: Effect.succeed(large("scan")) })
+      const refusal = Activity.make({
+        name: "check",
+        error: Schema.String,
+        execute: Effect.delay(Effect.fail("no"), 5000)
+      })
+      const compensated = Order.withCompensation(scan, (text) => Effect.sync(() => void undone.push(titleOf(text))))
+      const code = Order.toLayer(() => Effect.asVoid(Effect.all([compensated, refusal], { concurrency: 2 })))
+      const { run } = yield* (yield* Runners.make).process(
+        code,
+        {},
+        {
+          around: (commit, transaction) => isHeader(transaction) ? Effect.delay(commit, slowMillis) : commit
+        }
+      )
+      const startedAt = yield* Clock.currentTimeMillis
+      assert.strictEqual(yield* run(Effect.flip(Order.execute({}))), "no")
+      assert.isAtLeast((yield* Clock.currentTimeMillis) - startedAt, slowMillis)
+      assert.deepStrictEqual(undone, ["scan"])
+    }),
+  3 * Limits.stepMillis
+)
 
 test("a backup has the values of a run that waits, and of one that has finished", () =>
   Effect.gen(function*() {
