@@ -28,15 +28,16 @@ const run = (args: ReadonlyArray<string>, variables: { SECONDS?: string; FAILING
 }
 
 describe(".ci/run", () => {
-  it("tries the package also when its time is over, and names each group that it has left out", () => {
+  it("tries an upgrade and the tarball also when its time is over, and names each group that it has left out", () => {
     const { commands, lastLine, status } = run([], { SECONDS: "3000" })
-    assert.strictEqual(commands.at(-1), "test:long -- --projects=installation --except=installers,secure")
-    assert.match(lastLine, /^== passed; not run .*installers.*TLS.*simulator.*real processes.*console/)
+    assert.strictEqual(commands.at(-1), "test-package -- upgrade tarball")
+    assert.match(lastLine, /^== passed; not run .*package.*simulator.*real processes.*console/)
     assert.strictEqual(status, 0)
   })
 
   it("leaves out only installers and the move to TLS while it has time, and goes on after a failure", () => {
     const { commands, lastLine, status } = run([], { FAILING: "check" })
+    assert.include(commands, "test:long -- --projects=installation --except=installers,secure")
     assert.lengthOf(commands, 7)
     assert.strictEqual(lastLine, "== failed; not run without --all: further installers, a move to TLS")
     assert.strictEqual(status, 1)
