@@ -161,8 +161,13 @@ export const ofWorkflows = <R>({ change, read }: Handlers<R>, { id, name }: Argu
         "By default, a run that has this key already stays as it is. The program must expose --if-exists and --event."
       )
     ),
-    execute.pipe(help("Start a run, and print its result as JSON", details)),
-    result.pipe(help("Wait for a run, and print its result as JSON", details))
+    execute.pipe(help("Start a run of an exposed workflow, and print its result as JSON", details)),
+    result.pipe(
+      help(
+        "Wait for a run of an exposed workflow, and print its result as JSON",
+        `${details} For any other workflow, use dkvctl workflows show.`
+      )
+    )
   ] as const
 }
 

@@ -24,7 +24,7 @@ export const read = (expression: string, timeZone: string, now: number): Stored 
  * When the clocks go forward, a skipped time keeps the old offset: 02:30 is due at 03:30. When they go back, an hour comes twice. A
  * schedule for all hours runs in both, and any other only in the first.
  *
- * `Cron` gets no zone, because it loses skipped times: asked at 03:10, it gives the next day for 02:30.
+ * `Cron` gets no zone, because it loses skipped times. At 03:10, it says that 02:30 is next due tomorrow.
  */
 export const nextOf = ([expression, timeZone]: Stored): (after: number) => number => {
   const cron = Cron.parseUnsafe(expression, DateTime.zoneMakeOffset(0))
@@ -51,7 +51,7 @@ export const nextOf = ([expression, timeZone]: Stored): (after: number) => numbe
 
 export const next = (stored: Stored, after: number): number => nextOf(stored)(after)
 
-/** Daylight saving time shifts the clocks of each zone by less. */
+/** No zone moves its clocks by this much for daylight saving time. */
 const shiftMillisMax = 3 * 3_600_000
 
 const offsetsOf = (timeZone: string): (time: number) => number => {
