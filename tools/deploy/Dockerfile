@@ -1,6 +1,6 @@
 # The image of dkv and dkvctl. Build it in the root of the repository:
 #
-#   docker buildx build --platform linux/amd64,linux/arm64 --file tools/deploy/Dockerfile --tag dkv:0.4.0 .
+#   docker buildx build --platform linux/amd64,linux/arm64 --file tools/deploy/Dockerfile --tag dkv:0.5.0 .
 
 # The package is the same for all architectures, so it is built once, without emulation.
 FROM --platform=$BUILDPLATFORM node:24-trixie-slim AS build

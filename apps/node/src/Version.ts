@@ -1,2 +1,2 @@
 /** The version of dkv. `npm run fix` copies it from the package.json of the root. */
-export const version: string = "0.4.0"
+export const version: string = "0.5.0"

@@ -9,4 +9,4 @@ images:
   - name: dkv
     # Write here where you have pushed the image.
     newName: dkv
-    newTag: 0.4.0
+    newTag: 0.5.0
