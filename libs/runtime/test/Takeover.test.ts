@@ -1,4 +1,4 @@
-/** A new runner beside the keys of older processes. The simulator and `tools/installation` run the real code of 0.3.0. */
+/** A new runner beside the keys of older processes. The simulator and `tools/installation` run the real code of 0.4.0. */
 import { Client, type ClientError, Transaction } from "@dkv/client"
 import { assert, it } from "@effect/vitest"
 import { Array as Arr, ConfigProvider, Effect, Fiber, Layer, Option, Schema } from "effect"
@@ -7,7 +7,7 @@ import { Rpc } from "effect/rpc"
 import { Shards } from "../src/admin.ts"
 import * as Limits from "@dkv/shards/base/Limits"
 import { Actor, Actors, Workflows } from "../src/index.ts"
-import { knownLayout } from "@dkv/shards/storage/SharedSettings"
+import { knownLayout, layout5Since } from "@dkv/shards/storage/SharedSettings"
 import * as Decision from "../src/takeover/Decision.ts"
 import * as Observed from "./Observed.ts"
 import { type Faulty, until } from "./Runners.ts"
@@ -32,11 +32,11 @@ const entry = JSON.stringify({
   )
 })
 
-/** Data of 0.3.0. */
+/** Data of 0.4.0. */
 const open = Effect.gen(function*() {
   const cluster = yield* Observed.make
   const { client } = cluster
-  yield* Effect.all([setLayout(client, 1), client.put("actors/runs-are-listed", "0")])
+  yield* Effect.all([setLayout(client, 5), client.put("actors/runs-are-listed", "0")])
   /** A process with a lease, and these keys on it. */
   const older = Effect.fnUntraced(function*(keys: Readonly<Record<string, string>>, ttlMillis = 3_600_000) {
     const { id: lease } = yield* client.grantLease(ttlMillis)
@@ -50,10 +50,10 @@ for (const [key, value] of [["runner/old:1", entry], ["lock/default:1", "old:1"]
   test(`beside ${key}, a new runner is ready and takes no shard, and then it takes over at once`, () =>
     Effect.gen(function*() {
       const { client, keys, layout, logged, older, owners, process, store } = yield* open
-      const lease = yield* older({ "machine/7": "4", [key]: value })
+      const lease = yield* older({ "machine/leased/7": "5", [key]: value })
       const [runner, caller] = [yield* process(doors), yield* process()]
       yield* Effect.sleep(10_000)
-      assert.deepStrictEqual([runner.actors.isReady(), caller.actors.isReady(), yield* layout], [true, true, 1])
+      assert.deepStrictEqual([runner.actors.isReady(), caller.actors.isReady(), yield* layout], [true, true, 5])
       assert.deepStrictEqual([...yield* keys("runner/"), ...yield* keys("lock/")], [key.split("/")[1]])
       assert.deepInclude((yield* Shards.runners(store)).at(-1), { address: runner.address, isWaiting: true })
       assert.lengthOf(logged("only calls until"), 1)
@@ -72,7 +72,7 @@ for (const [key, value] of [["runner/old:1", entry], ["lock/default:1", "old:1"]
 test("a runner takes no shard while an older one with its address is listed", () =>
   Effect.gen(function*() {
     const { keys, older, owners, process } = yield* open
-    yield* older({ "machine/7": "4", "runner/old:1": entry }, 5000)
+    yield* older({ "machine/leased/7": "5", "runner/old:1": entry }, 5000)
     yield* process(doors, { address: "old:1" })
     assert.isEmpty(yield* Effect.delay(keys("lock/"), 3000))
     assert.deepStrictEqual([...yield* owners], ["old:1"])
@@ -84,7 +84,7 @@ test("a caller changes no older data, and keeps its lease through a takeover", (
     const { actors: { session }, run } = yield* process()
     yield* Effect.andThen(run(Door.send("one").Open()), Effect.sleep(5000))
     const { lease, machine } = yield* session.tenure
-    assert.deepStrictEqual([yield* layout, yield* keys("machine/")], [1, [`${machine}`, `leased/${machine}`]])
+    assert.deepStrictEqual([yield* layout, yield* keys("machine/")], [5, [`${machine}`, `leased/${machine}`]])
     yield* Effect.all([process(doors), run(Door.call("one").Open()), Effect.sleep(5000)])
     assert.deepStrictEqual([yield* run(Door.state("one")), session.certainLease(), logged("lease")], [2, lease, []])
   }))
@@ -92,7 +92,7 @@ test("a caller changes no older data, and keeps its lease through a takeover", (
 test("a takeover ends the lease of an older process, and leaves no number for it", () =>
   Effect.gen(function*() {
     const { client, older, process } = yield* open
-    const lease = yield* older({ "machine/7": "4" })
+    const lease = yield* older({ "machine/leased/7": "5" })
     const runner = yield* process(doors)
     yield* runner.stop
     assert.isTrue(Option.isNone(yield* client.lease(lease)))
@@ -113,10 +113,10 @@ for (const nth of [3, 7]) {
     test(`an older runner that writes ${key} before transaction ${nth} keeps its lease`, () =>
       Effect.gen(function*() {
         const { client, layout, older, owners, process } = yield* open
-        const lease = yield* older({ "machine/7": "4" })
+        const lease = yield* older({ "machine/leased/7": "5" })
         yield* process(doors, {}, before(nth, client.put(`actors/${key}`, value, { lease })))
         yield* Effect.sleep(5000)
-        assert.deepStrictEqual([yield* layout, Option.isSome(yield* client.lease(lease))], [1, true])
+        assert.deepStrictEqual([yield* layout, Option.isSome(yield* client.lease(lease))], [5, true])
         yield* Effect.andThen(client.revokeLease(lease), owners)
       }))
   }
@@ -127,8 +127,8 @@ for (const nth of [3, 7]) {
       const { id: lease } = yield* client.grantLease("1 hour")
       const claim = Effect.forEach([1022, 1023], (number) =>
         client.transact({
-          if: [Transaction.isMissing(`actors/machine/${number}`)],
-          then: { put: Transaction.put(`actors/machine/${number}`, "4", { lease }) }
+          if: [Transaction.isMissing(`actors/machine/leased/${number}`)],
+          then: { put: Transaction.put(`actors/machine/leased/${number}`, "5", { lease }) }
         }))
       yield* process(doors, {}, before(nth, claim))
       assert.deepStrictEqual([yield* layout, Option.isSome(yield* client.lease(lease))], [knownLayout, false])
@@ -138,7 +138,7 @@ for (const nth of [3, 7]) {
     Effect.gen(function*() {
       const { layout, process } = yield* open
       yield* Effect.timeoutOption(process(doors, {}, before(nth, Effect.never)), 1000)
-      assert.strictEqual(yield* layout, 1)
+      assert.strictEqual(yield* layout, 5)
       yield* (yield* process(doors)).run(Door.call("one").Open())
     }))
 }
@@ -146,18 +146,27 @@ for (const nth of [3, 7]) {
 test("an evicted runner holds up the singletons for its lease, but not the takeover", () =>
   Effect.gen(function*() {
     const { client, keys, layout, older, process } = yield* open
-    const lease = yield* older({ "machine/7": "4" }, 20_000)
+    const lease = yield* older({ "machine/leased/7": "5" }, 20_000)
     yield* client.put(`actors/evicted/${lease}`, "other:1", { lease })
     yield* process(doors)
     assert.deepStrictEqual([yield* layout, yield* Effect.delay(keys("evicted/"), 19_000)], [knownLayout, [`${lease}`]])
     yield* until(keys("evicted/"), Arr.isArrayEmpty)
   }))
 
+test("a takeover keeps the revision at which layout 5 has begun", () =>
+  Effect.gen(function*() {
+    const { client, layout, process } = yield* open
+    const since = Effect.map(client.get("actors/settings"), layout5Since)
+    const before = yield* since
+    yield* process(doors)
+    assert.deepStrictEqual([yield* layout, yield* since], [knownLayout, before])
+  }))
+
 test("a restore of older data is taken over again", () =>
   Effect.gen(function*() {
     const { client, keys, layout, older, owners, process } = yield* open
     const { actors: { session } } = yield* process(doors)
-    yield* Effect.all([owners, setLayout(client, 1), older({ "runner/old:1": entry }, 20_000)])
+    yield* Effect.all([owners, setLayout(client, 5), older({ "runner/old:1": entry }, 20_000)])
     yield* client.revokeLease((yield* session.tenure).lease)
     assert.isEmpty(yield* Effect.delay(keys("lock/"), 15_000))
     yield* owners
@@ -195,10 +204,11 @@ it("the next layout ends the processes of this one, and waits only for the runs 
   assert.deepStrictEqual(decide(30, []), takeOver(30))
 })
 
-for (const value of ["", "2", "3"]) {
+for (const value of ["", "2", "3", "4"]) {
   test(`no process starts beside one of layout ${value || 1}, but it waits for a lease that is left over`, () =>
     Effect.gen(function*() {
       const { client, layout, older, process } = yield* open
+      yield* setLayout(client, 1)
       const lease = yield* older({ "machine/7": value }, 3000)
       const renewing = yield* Effect.forkChild(Effect.forever(Effect.delay(client.renewLease(lease), 1000)))
       for (const actors of [doors, undefined]) {

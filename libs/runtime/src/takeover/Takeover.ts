@@ -140,12 +140,11 @@ const takeOver = Effect.fnUntraced(
         renewedMark(store, reading.marks.get(lease)),
         (mark) => [Transaction.revoke(lease), ...own.map(({ number }) => close(number, "retired")), ...mark]
       ))
-    const raised = { ...Option.getOrThrow(SharedSettings.decode(settings)), layout: knownLayout }
     const parts: ReadonlyArray<ReadonlyArray<Transaction.Step<unknown>>> = [
       ...toClose.map((number) => [close(number, "closed")]),
       ...toBreak.map((lock) => OlderRunLocks.breakUp(lock)),
       ...ends,
-      [Transaction.put(layout.settings, Records.encode(raised))]
+      [Transaction.put(layout.settings, Records.encode(SharedSettings.raised(settings)))]
     ]
     let { revision } = reading
     // The last transaction is a full one, so it ends the leases of up to 255 processes.

@@ -91,7 +91,7 @@ export const claim = Effect.fnUntraced(function*(
   }
 })
 
-/** Fails if a process from before 0.3.0 is up. It first waits for the end of their leases, because these outlast a stop of everything. */
+/** Fails if a process from before 0.4.0 is up. It first waits for the end of their leases, because these outlast a stop of everything. */
 export const refuseTooOld = Effect.fnUntraced(function*(
   { client, layout }: Store
 ): Effect.fn.Return<void, ActorsError | ClientError> {
@@ -101,7 +101,7 @@ export const refuseTooOld = Effect.fnUntraced(function*(
   )
   const found = yield* tooOld
   if (found.length === 0) return
-  const cause = `a process with a dkv from before 0.3.0 uses the prefix ${layout.prefix}`
+  const cause = `a process with a dkv from before 0.4.0 uses the prefix ${layout.prefix}`
   const remedy = "stop all its runners and callers first, and then start the new ones"
   yield* Effect.logWarning(`${cause}, so this one waits for the end of its lease. If it still runs, ${remedy}`)
   const leases = yield* Effect.forEach(found, ({ lease }) => client.lease(lease), { concurrency: Limits.readsMax })
@@ -109,6 +109,6 @@ export const refuseTooOld = Effect.fnUntraced(function*(
   const ended = Effect.repeat(tooOld, { until: Arr.isArrayEmpty, schedule: Schedule.spaced(Limits.retryMillis) })
   yield* Effect.timeoutOrElse(ended, {
     duration,
-    orElse: () => new ActorsError({ message: `${cause}. A rolling upgrade works only from 0.3.0: ${remedy}` })
+    orElse: () => new ActorsError({ message: `${cause}. A rolling upgrade works only from 0.4.0: ${remedy}` })
   })
 })

@@ -8,14 +8,16 @@ import * as Records from "./Records.ts"
 import type { Store } from "./Store.ts"
 
 /** The layout of this version. A higher number is all that a new layout needs for its takeover (`takeover/Takeover.ts`). */
-export const knownLayout = 5
+export const knownLayout = 6
 
-/** That of 0.3.0. This version works beside no older process. */
-export const oldestLiveLayout = 4
+/** That of 0.4.0. This version works beside no older process. */
+export const oldestLiveLayout = 5
 
 const SharedSettings = Schema.Struct({
   /** The layout of the runners that may own shards. It is 1 for the layouts 1 to 4. */
   layout: Schema.Int,
+  /** The revision at which layout 5 has begun, if a later layout has taken over from it. */
+  layout5Since: Schema.optionalKey(Schema.Int),
   shardsPerGroup: Schema.Int,
   /** Connections between runners begin with it. So only those who may read the prefix can call its entities. */
   secret: Schema.String
@@ -30,6 +32,19 @@ const decodeText = Schema.decodeUnknownOption(Schema.fromJsonString(SharedSettin
 /** A process goes on if its settings were deleted or overwritten by hand. */
 export const layoutIn = (stored: Option.Option<Client.KeyValue>): number =>
   Option.getOrUndefined(Option.flatMap(stored, decode))?.layout ?? knownLayout
+
+/** What was written before this revision is of the layouts 1 to 4. Only the first process and a takeover write the settings. */
+export const layout5Since = (stored: Option.Option<Client.KeyValue>): number => {
+  if (Option.isNone(stored)) return 0
+  if (layoutIn(stored) < 5) return Infinity
+  return Option.getOrUndefined(decode(stored.value))?.layout5Since ?? stored.value.modRevision
+}
+
+/** The settings as a takeover writes them. */
+export const raised = (stored: Client.KeyValue): SharedSettings => {
+  const settings = Option.getOrThrow(decode(stored))
+  return { ...settings.layout === 5 && { layout5Since: stored.modRevision }, ...settings, layout: knownLayout }
+}
 
 export const newerMessage = ({ prefix }: Layout): string =>
   `the prefix ${prefix} was written by a newer dkv: upgrade this program`

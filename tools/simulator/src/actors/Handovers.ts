@@ -8,7 +8,7 @@ import { patiently } from "@dkv/runtime/internal"
 import { Cause, Effect, Option, Stream } from "effect"
 import type { Ledger } from "./Ledger.ts"
 
-const olderLayout = "4"
+const olderLayout = "5"
 
 /** The worst that happens to the runners of a seed. */
 export type Faults = "stops" | "crashes" | "all"
@@ -96,9 +96,8 @@ const countingLines = Effect.fnUntraced(function*(revision: number) {
   })
   const slots = yield* patiently(Stream.runCollect(client.stream({ prefix: layout.sharedJournal, revision })))
   const checks = slots.flatMap(({ modRevision, value }) => {
-    // In layout 4, a slot is the list itself.
-    const slot: ReadonlyArray<Line> | { readonly lines: ReadonlyArray<Line> } = JSON.parse(Client.text(value))
-    return ("lines" in slot ? slot.lines : slot).map((line) => ifItCounts(line, modRevision))
+    const slot: { readonly lines: ReadonlyArray<Line> } = JSON.parse(Client.text(value))
+    return slot.lines.map((line) => ifItCounts(line, modRevision))
   })
   return (yield* Effect.all(checks, { concurrency: "unbounded" })).flat()
 })

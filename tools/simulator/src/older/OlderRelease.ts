@@ -12,9 +12,9 @@ import { pathToFileURL } from "node:url"
 import { root } from "../Patched.ts"
 import type * as OlderRuntime from "./OlderRuntime.ts"
 
-export const name = "d3e69b15"
+export const name = "7cf7d7e4"
 
-const commit = "d3e69b15020a35195bfd5198b325875278249599"
+const commit = "7cf7d7e47a88eab58993b846d20e7b63d2463771"
 const folder = join(root, ".nx", "releases", name)
 
 /** Node loads a module once more for each query in its URL. */
@@ -59,9 +59,7 @@ const checkOut = (): void => {
   execFileSync("tar", ["-x"], { cwd: draft, input: archive })
   Fs.mkdirSync(join(draft, "node_modules", "@dkv"), { recursive: true })
   for (const library of Fs.readdirSync(join(draft, "libs"))) {
-    // The simulator imports the library `actors` of that release by today's name.
-    const link = join(draft, "node_modules", "@dkv", library === "actors" ? "hosting" : library)
-    Fs.symlinkSync(join(folder, "libs", library), link, "junction")
+    Fs.symlinkSync(join(folder, "libs", library), join(draft, "node_modules", "@dkv", library), "junction")
   }
   try {
     Fs.renameSync(draft, folder)
