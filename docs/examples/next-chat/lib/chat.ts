@@ -38,7 +38,8 @@ export const Chat = actor("Chat", {
 })
 
 export const Turn = workflow("Turn", {
-  key: ({ number, user }: { user: string; number: number; messages: Array<Message> }) => `${user}/${number}`,
+  payload: z.object({ user: z.string(), number: z.number(), messages: z.array(z.custom<Message>()) }),
+  key: ({ number, user }) => `${user}/${number}`,
   labels: ({ user }) => ({ user }),
   streams: [Chunks],
   onInterrupt: "undo", // Its catch blocks are for a failed model or tool, and not for a cancel.

@@ -206,7 +206,7 @@ it("a request runs once if its repeat reaches another release", async () => {
 
 it("a run gets the key that authorize has allowed, and no parent from its payload", async () => {
   let day = "monday"
-  const Daily = workflow("Daily", { key: () => day, async run() {} })
+  const Daily = workflow("Daily", { payload: z.looseObject({}), key: () => day, async run() {} })
   const app = await open({ workflows: [Daily], expose: [Daily] })
   const parent = { workflowName: "Daily", executionId: "0".repeat(32) }
   const body = JSON.stringify({ "~effect/cluster/ClusterWorkflowEngine/payloadParentKey": parent })

@@ -2,8 +2,9 @@
 import { Effect, Layer, Schema } from "effect"
 import { Rpc } from "effect/rpc"
 import { expect, it } from "vitest"
+import { z } from "zod"
 import { Actor, Actors } from "../../src/index.ts"
-import { actor, event, Failure, type Program, stream, workflow } from "../../src/promise.ts"
+import { actor, event, Failure, type Program, stream, type Trouble, workflow } from "../../src/promise.ts"
 import { open } from "../promise/Programs.ts"
 import { Cart, Item, Order } from "./Shop.ts"
 
@@ -44,6 +45,43 @@ it("a call, an event and a state are hidden unless the entry lists them", async 
   expect(await status(`emit/Order/one/${Item.effect.name}`, "tea")).toBe(404)
 })
 
+it("an exposed workflow without a schema stops the start", async () => {
+  const Job = workflow("Job", { key: ({ id }: { id: string }) => id, async run() {} })
+  await expect(open({ workflows: [Job], expose: [Job] })).rejects.toThrow(/Job has no schema.*payload: z.object/)
+})
+
+it("a call or an event without a schema takes no payload, and onTrouble gets its first refusal", async () => {
+  const Wallet = actor("Wallet", {
+    initial: 10,
+    payloads: { any: Schema.toStandardSchemaV1(Schema.Unknown) },
+    calls: { add: (self, amount: number = 1) => self.state += amount, any() {} }
+  })
+  const Tip = event<number>("Tip", { repeats: true })
+  const troubles: Array<Trouble> = []
+  const { app, status, text } = await start({
+    actors: [Wallet],
+    workflows: [Order],
+    expose: [{ actor: Wallet, calls: ["add", "any"] }, { workflow: Order, events: [Tip], ifExists: ["rerun"] }],
+    onTrouble: (trouble) => troubles.push(trouble)
+  })
+  const payload = { id: "one", items: 1 }
+  expect(await status("start/Order", payload)).toBe(202)
+  for (const path of ["call/Wallet/ann/add", "send/Wallet/ann/add", "emit/Order/one/Tip"]) {
+    for (const body of ["5", 0, false, "", [], { amount: 5 }]) expect(await status(path, body)).toBe(400)
+    for (const body of [null, {}]) expect(await status(path, body)).toBeLessThan(300)
+  }
+  expect(await text("start/Order?event=Tip", { payload, value: "5" })).toContain("write event(")
+  expect(await status("call/Wallet/ann/any", "5")).toBe(200)
+  await app.skip("1 second")
+  expect(await app.state(Wallet, "ann")).toBe(14)
+  expect(troubles.toSorted((one, other) => one.name.localeCompare(other.name))).toMatchObject([
+    { name: "Order", id: "one", error: expect.stringContaining(`write event("Tip", z.object(`) },
+    { name: "Wallet", id: "ann", error: expect.stringContaining("add payloads: { add: z.object(") }
+  ])
+  const { paths } = JSON.parse(await text("openapi.json"))
+  expect(paths["/call/Wallet/{id}/add"].post).not.toHaveProperty("requestBody")
+})
+
 const cause = new Error("secret")
 
 it("no cause of an error reaches a caller, on any route", async () => {
@@ -61,7 +99,8 @@ it("no cause of an error reaches a caller, on any route", async () => {
     }
   })
   const Job = workflow("Job", {
-    key: ({ id }: { id: string }) => id,
+    payload: z.object({ id: z.string() }),
+    key: ({ id }) => id,
     run: async (_, { id }) => id === "fails" ? Promise.reject(failure()) : value()
   })
   const { respond, text } = await start({

@@ -7,7 +7,7 @@ export const Item = event("Item", z.string(), { repeats: true })
 
 export const Cart = actor("Cart", {
   initial: { total: 0 },
-  payloads: { add: z.number() },
+  payloads: { add: z.number(), echo: z.unknown() },
   calls: {
     add: (self, amount) => self.state.total += amount,
     who: (self) => self.caller,

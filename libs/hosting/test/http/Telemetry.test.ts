@@ -16,12 +16,12 @@ import * as v from "valibot"
 import { expect, it, onTestFinished, vi } from "vitest"
 import { Actors } from "../../src/index.ts"
 import { actor, workflow } from "../../src/promise.ts"
-import { flowOf, Go, open } from "../promise/Programs.ts"
+import { checkedFlowOf, flowOf, Go, open } from "../promise/Programs.ts"
 import { Cart, exposedCart } from "./Shop.ts"
 
 const Child = workflow("Child", { key: ({ id }: { id: string }) => id, run: (run) => run.step("pack", () => {}) })
 
-const Flow = flowOf(async (run) => {
+const Flow = checkedFlowOf(async (run) => {
   await run.call(Cart, "one").add(1)
   await run.execute(Child, { id: "one" })
   await run.sleep("replay", "1 day")
@@ -134,7 +134,7 @@ it("handlers and steps get the tracestate of their caller, and only the header o
     seen.push(`${traceFlags} ${traceState?.set("own", "1").serialize()}`)
   }
   const Looks = actor("Looks", { initial: 0, calls: { look } })
-  const Later = flowOf((run) => run.sleep("replay", "1 day").then(() => run.step("look", look)))
+  const Later = checkedFlowOf((run) => run.sleep("replay", "1 day").then(() => run.step("look", look)))
   const app = await open({
     actors: [Looks],
     workflows: [Later],
@@ -144,8 +144,9 @@ it("handlers and steps get the tracestate of their caller, and only the header o
   const ids = { traceId: "a".repeat(32), spanId: "b".repeat(16), traceFlags: 1 }
   const askAll = async (id: string, headers = {}): Promise<Array<string>> => {
     for (const path of ["call/Looks/a/look", "send/Looks/a/look", "start/Flow"]) {
+      const body = path === "start/Flow" ? JSON.stringify({ id }) : null
       await app.fetch(
-        new Request(`http://localhost/${path}`, { method: "POST", body: JSON.stringify({ id }), headers }),
+        new Request(`http://localhost/${path}`, { method: "POST", body, headers }),
         { authorize: "public" }
       )
     }

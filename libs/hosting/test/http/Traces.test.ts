@@ -10,10 +10,10 @@ import { BasicTracerProvider, InMemorySpanExporter, SimpleSpanProcessor } from "
 import { Effect, FileSystem, Layer, Logger } from "effect"
 import { Actors } from "../../src/index.ts"
 import { type Application, connect, serve } from "../../src/promise.ts"
-import { flowOf, Go } from "../promise/Programs.ts"
+import { checkedFlowOf, Go } from "../promise/Programs.ts"
 import { Cart, exposedCart } from "./Shop.ts"
 
-const Flow = flowOf(async (run) => {
+const Flow = checkedFlowOf(async (run) => {
   await run.step("reserve", () => {})
   await run.wait(Go)
   await run.step("ship", () => {})

@@ -1,9 +1,10 @@
 /** An error keeps its causes, its codes and its inner errors. */
 import { runInNewContext } from "node:vm"
 import { expect, it } from "vitest"
+import { z } from "zod"
 import { client } from "../../src/browser.ts"
 import { actor, Failure, workflow } from "../../src/promise.ts"
-import { Box, flowOf, open } from "./Programs.ts"
+import { checkedFlowOf, Box, flowOf, open } from "./Programs.ts"
 
 const refused = (host: string): Error => Object.assign(new Error(`connect to ${host}`), { code: "ECONNREFUSED" })
 const unreachable = (): Error =>
@@ -68,7 +69,7 @@ const arrivalsOf = async (make: () => unknown) => {
   const raise = async () => Promise.reject(make())
   const seen: Array<any> = []
   const Thrower = actor("Thrower", { initial: 0, calls: { raise } })
-  const Child = workflow("Child", { key, onError: "fail", run: raise })
+  const Child = workflow("Child", { payload: z.object({ id: z.string() }), key, onError: "fail", run: raise })
   const Flow = flowOf(async (run) => {
     const step = run.step("raise", raise, { retry: { attempts: 1, then: "fail" } })
     const errors = await Promise.all(
@@ -153,7 +154,7 @@ it("a long chain of Failures keeps the data of each", async () => {
 
 it("a run that returns Promise.allSettled completes, and undoes nothing", async () => {
   const undone: Array<string> = []
-  const Flow = flowOf((run) =>
+  const Flow = checkedFlowOf((run) =>
     Promise.allSettled([
       run.step("pay", () => "paid", { undo: (result) => undone.push(result) }),
       run.step("decline", decline),

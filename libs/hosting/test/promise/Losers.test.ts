@@ -1,5 +1,6 @@
 /** A wait that has lost takes no event, and a step that has lost holds nothing up. */
 import { expect, it, onTestFinished } from "vitest"
+import { z } from "zod"
 import { event, Failure, workflow, type WorkflowRun } from "../../src/promise.ts"
 import { flowOf, open } from "./Programs.ts"
 
@@ -97,7 +98,8 @@ for (const repeats of [false, true]) {
     const Paid = event("Paid", { repeats })
     let months = 0
     const Plan = workflow("Plan", {
-      key: ({ id }: { id: string }) => id,
+      payload: z.object({ id: z.string() }),
+      key: ({ id }) => id,
       events: [Paid],
       async run(run, payload): Promise<void> {
         await run.wait(Paid)

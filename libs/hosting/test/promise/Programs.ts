@@ -45,6 +45,10 @@ export const Go = event("Go")
 export const flowOf = <A>(run: (run: WorkflowRun) => Promise<A>) =>
   workflow("Flow", { key: ({ id }: { id: string }) => id, run })
 
+/** The same with a schema, which `expose` needs. */
+export const checkedFlowOf = <A>(run: (run: WorkflowRun<{ id: string }>) => Promise<A>) =>
+  workflow("Flow", { payload: z.object({ id: z.string() }), key: ({ id }) => id, run })
+
 /** A program with this layer can list its keys. */
 export const keysOf = () => {
   let store: Actors.Actors["Service"]["store"]

@@ -1,6 +1,7 @@
 /** A mistake that would give a wrong result stops the work. */
 import { randomUUID } from "node:crypto"
 import { expect, it } from "vitest"
+import { z } from "zod"
 import { actor, workflow } from "../../src/promise.ts"
 import { flowOf, open } from "./Programs.ts"
 
@@ -35,7 +36,11 @@ it.each(["a body", "a step"])("%s that reads a key which continueWith has change
 
 it("a start with an idempotency key is refused if its repeat would get another run", async () => {
   let runs = 0
-  const Job = workflow("Job", { key: () => randomUUID(), run: (run) => run.step("work", () => ++runs) })
+  const Job = workflow("Job", {
+    payload: z.object({}),
+    key: () => randomUUID(),
+    run: (run) => run.step("work", () => ++runs)
+  })
   const app = await open({ workflows: [Job], expose: [Job] })
   const init = { method: "POST", body: "{}", headers: { "idempotency-key": "k" } }
   const response = await app.fetch(new Request("http://localhost/execute/Job", init), { authorize: "public" })

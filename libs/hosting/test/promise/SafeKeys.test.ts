@@ -5,7 +5,7 @@ import { randomUUID } from "node:crypto"
 import { beforeEach, expect, it, vi } from "vitest"
 import { z } from "zod"
 import { event, Failure, workflow, type WorkflowRun } from "../../src/promise.ts"
-import { flowOf, open, Go } from "./Programs.ts"
+import { checkedFlowOf, flowOf, open, Go } from "./Programs.ts"
 import { Actors } from "../../src/index.ts"
 
 beforeEach(() => {
@@ -161,7 +161,7 @@ it.each([
 })
 
 it("a second event over HTTP is refused if it has another key, also with the same value", async () => {
-  const Flow = flowOf((run) => run.wait(Go))
+  const Flow = checkedFlowOf((run) => run.wait(Go))
   const app = await open({ workflows: [Flow], expose: [{ workflow: Flow, events: [Go] }] })
   const post = async (key: string): Promise<number> => {
     const request = new Request("http://localhost/emit/Flow/a/Go", {

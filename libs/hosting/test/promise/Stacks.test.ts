@@ -3,9 +3,10 @@ import { Effect, Schema } from "effect"
 import { Workflow } from "effect/workflow"
 import { inspect } from "node:util"
 import { expect, it, vi } from "vitest"
+import { z } from "zod"
 import { Workflows } from "../../src/index.ts"
 import { actor, Failure, workflow, type WorkflowRun } from "../../src/promise.ts"
-import { flowOf, open } from "./Programs.ts"
+import { checkedFlowOf, flowOf, open } from "./Programs.ts"
 
 const one = { id: "one" }
 const once = { retry: { attempts: 1, then: "fail" } } as const
@@ -110,8 +111,12 @@ it("a step of Effect keeps its stack too", async () => {
 })
 
 it("a caller from outside gets no stack", async () => {
-  const Bug = flowOf((run) => run.step("total", () => addUp(), once))
-  const Declined = workflow("Declined", { key: () => "one", run: (run) => run.step("pay", decline) })
+  const Bug = checkedFlowOf((run) => run.step("total", () => addUp(), once))
+  const Declined = workflow("Declined", {
+    payload: z.object({}),
+    key: () => "one",
+    run: (run) => run.step("pay", decline)
+  })
   const app = await open({
     actors: [Till],
     workflows: [Bug, Declined],
@@ -120,7 +125,11 @@ it("a caller from outside gets no stack", async () => {
   for (const path of ["execute/Flow", "execute/Declined", "call/Till/one/total"]) {
     const headers = { "content-type": "application/json" }
     const response = await app.fetch(
-      new Request(`http://localhost/${path}`, { method: "POST", headers, body: `{"id":"one"}` }),
+      new Request(`http://localhost/${path}`, {
+        method: "POST",
+        headers,
+        body: path.startsWith("call") ? null : `{"id":"one"}`
+      }),
       { authorize: "public" }
     )
     const text = await response.text()

@@ -30,7 +30,8 @@ const jobOf = (log: Array<string> = []) =>
 /** A session takes so many messages, and then works for a minute without looking. */
 const chatOf = (sessions: Array<Array<string>>, messagesMax = 1) =>
   workflow("Chat", {
-    key: ({ id }: { id: string }) => id,
+    payload: z.object({ id: z.string() }),
+    key: ({ id }) => id,
     events: [Message],
     run: async (run) => {
       const texts: Array<string> = []

@@ -2,7 +2,7 @@
 import { expect, it } from "vitest"
 import * as z from "zod"
 import { actor, Failure, stream } from "../../src/promise.ts"
-import { flowOf, Go, keysOf, open } from "./Programs.ts"
+import { checkedFlowOf, flowOf, Go, keysOf, open } from "./Programs.ts"
 
 const Lines = stream("Lines", z.string())
 const Recent = stream<number>("Recent", { keep: 3 })
@@ -111,7 +111,7 @@ it("mistakes and limits are named", async () => {
 })
 
 it("server-sent events resume at Last-Event-ID, and end with their run", async () => {
-  const Flow = flowOf(async (run) => {
+  const Flow = checkedFlowOf(async (run) => {
     await run.append(Lines, "a\n\nid: 1")
     await run.wait(Go)
     await run.append(Lines, "b")
@@ -179,7 +179,7 @@ it("a reader that begins after a retry skips the failed attempts, and no other s
 })
 
 it("a retry that appends nothing replaces the failed attempt too, and server-sent events end", async () => {
-  const Flow = flowOf((run) =>
+  const Flow = checkedFlowOf((run) =>
     run.step("ask", async ({ append, attempt }) => {
       if (attempt > 1) return
       await append(Lines, "half")

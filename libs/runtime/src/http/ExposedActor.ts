@@ -43,7 +43,7 @@ export const make = Effect.fnUntraced(
     }
     const rpcs = names.map((name) => calls.get(name)!.rpc)
     const validators = new Map(
-      rpcs.map(({ _tag, payloadSchema }) => [_tag, HttpValues.validatorOf(_tag, payloadSchema)])
+      rpcs.map(({ _tag, payloadSchema }) => [_tag, HttpValues.validatorOfPart("call", type, _tag, payloadSchema)])
     )
     const preparers = new Map(rpcs.map(({ _tag, payloadSchema }) => [_tag, HttpValues.preparerOf(_tag, payloadSchema)]))
     const [state, { encode }] = [State.make(type, definition), Codecs.of(definition.state)]
@@ -56,7 +56,7 @@ export const make = Effect.fnUntraced(
         const stored = payload === undefined ? undefined : { value: Buffer.from(JSON.stringify(payload)) }
         return Effect.flatMap(state.decode(stored), encode)
       }
-      if (operation.isPreview === true) return Effect.flatMap(validators.get(name)!(payload), preparers.get(name)!)
+      if (operation.isPreview === true) return Effect.flatMap(validators.get(name)!(payload, id), preparers.get(name)!)
       if (timeout <= 0) {
         return Effect.fail(Problem.make("invalid_argument", "a call needs time for its result: use send"))
       }
@@ -64,7 +64,7 @@ export const make = Effect.fnUntraced(
       const fingerprint = idempotencyKey !== undefined ? HttpValues.fingerprintOf(name, payload) : undefined
       const target = { entityType: type, entityId: id, group, codecs: calls.get(name)!, fingerprint }
       return Effect.flatMap(
-        prepared ? Effect.succeed(prepared.input) : validators.get(name)!(payload),
+        prepared ? Effect.succeed(prepared.input) : validators.get(name)!(payload, id),
         (input) =>
           kind === "send"
             ? Effect.mapError(ActorClient.send(target, input, { idempotencyKey, delay }), problemOf)

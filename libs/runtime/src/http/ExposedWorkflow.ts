@@ -53,7 +53,7 @@ export const make = (
   const prepare = HttpValues.preparerOf(workflow._tag, workflow.payloadSchema)
   const checks = new Map(events.map(({ name, successSchema }) => [name, {
     encode: Exits.codecOf(successSchema).encode,
-    validate: HttpValues.validatorOf(name, successSchema),
+    validate: HttpValues.validatorOfPart("event", workflow._tag, name, successSchema),
     prepare: HttpValues.preparerOf(name, successSchema)
   }]))
   const { encode } = Exits.codecOf(workflow.payloadSchema)
@@ -76,7 +76,7 @@ export const make = (
     function*(operation: RelayedOperation): Effect.fn.Return<Prepared, Problem.Problem, Actors> {
       if (operation.kind !== "start") {
         const event = checks.get(operation.name!)!
-        return yield* event.prepare(yield* event.validate(operation.payload))
+        return yield* event.prepare(yield* event.validate(operation.payload, operation.id))
       }
       const input = yield* inputOf(operation)
       const key = keyOf(input)
@@ -87,11 +87,11 @@ export const make = (
   )
   const optionsOf = Effect.fnUntraced(
     function*(
-      { event, idempotencyKey, ifExists }: RelayedOperation
-    ): Effect.fn.Return<Options | undefined, Problem.Problem> {
+      { event, id, idempotencyKey, ifExists }: RelayedOperation
+    ): Effect.fn.Return<Options | undefined, Problem.Problem, Actors> {
       if (event === undefined) return ifExists && { ifExists, event, idempotencyKey }
       const { encode, validate } = checks.get(event.name)!
-      const input = event.prepared === undefined ? yield* validate(event.value) : (event.prepared as Prepared).input
+      const input = event.prepared === undefined ? yield* validate(event.value, id) : (event.prepared as Prepared).input
       return {
         ifExists: ifExists ?? "keep",
         event: { name: event.name, exit: Exits.success(yield* encode(input)) },
@@ -123,7 +123,7 @@ export const make = (
           )
       }
       const { encode, validate } = checks.get(name)!
-      const checked = Effect.flatMap(prepared ? Effect.succeed(prepared.input) : validate(payload), encode)
+      const checked = Effect.flatMap(prepared ? Effect.succeed(prepared.input) : validate(payload, id), encode)
       const send = events.some((event) => event.name === name && repeats(event)) ? queue : emit
       return kind === "check"
         ? checked

@@ -17,6 +17,7 @@ import type { DurableStream } from "../DurableStream.ts"
 import { CallingUser } from "@dkv/shards/base/CallingUser"
 import * as Spans from "@dkv/shards/base/Spans"
 import * as HttpValues from "./HttpValues.ts"
+import * as MissingSchemas from "./MissingSchemas.ts"
 
 interface AnyActor {
   readonly name: string
@@ -79,6 +80,12 @@ const providerOf = Effect.fnUntraced(
         const { events = [], ifExists = [], streams, workflow } = entry
         if (!Array.isArray(ifExists) || ifExists.some((one) => one !== "rerun" && one !== "replace")) {
           return yield* mistake(`ifExists of ${workflow._tag} must be a list such as ["rerun", "replace"]`)
+        }
+        // Each async workflow has a check of its key.
+        if (MissingSchemas.isMissing(workflow.payloadSchema, 1)) {
+          return yield* mistake(
+            `${workflow._tag} has no schema, so a caller could start it with any JSON. Add payload: z.object({ … }) to it`
+          )
         }
         workflows.set(workflow._tag, ExposedWorkflow.make(workflow, events, streams, ifExists))
       } else {

@@ -8,6 +8,7 @@ import * as Problem from "@dkv/shards/delivery/relay/Problem"
 import type { Prepared } from "@dkv/shards/delivery/relay/RelayedOperation"
 import * as Codecs from "@dkv/shards/storage/encoding/Codecs"
 import type { DurableStream } from "../DurableStream.ts"
+import * as MissingSchemas from "./MissingSchemas.ts"
 
 /** JSON (RFC 8259). An empty string is no payload. */
 export const parse = (
@@ -51,6 +52,7 @@ const ownDescriptionOf = (schema: Schema.Top): (() => Described) | undefined =>
 const strict = { onExcessProperty: "error" } as const
 
 export const describe = (schema: Schema.Top, use: "input" | "output"): Described => {
+  if (use === "input" && MissingSchemas.isMissing(schema)) return describe(Schema.Void, use)
   const own = ownDescriptionOf(schema)
   if (own !== undefined) return own()
   const { definitions, schema: top } = Schema.toJsonSchemaDocument(schema, use === "input" ? strict : {})
@@ -103,6 +105,15 @@ export const validatorOf = (title: string, schema: Schema.Top): Validator => {
   }
   return (json) => Effect.mapError(read(json), ({ issue }) => invalid(title, issue))
 }
+
+/** The same for a call or an event of `type`, which may lack a schema. */
+export const validatorOfPart = (
+  kind: "call" | "event",
+  type: string,
+  name: string,
+  schema: Schema.Top
+): MissingSchemas.Validator =>
+  MissingSchemas.isMissing(schema) ? MissingSchemas.noPayload(kind, type, name) : validatorOf(name, schema)
 
 /**
  * A valid input takes the way that it will take to the code of the program: it is encoded, decoded, and parsed by a Standard Schema.

@@ -38,7 +38,8 @@ export const Sleeper = workflow("Sleeper", {
 })
 
 export const Report = workflow("Report", {
-  key: ({ id }: { id: string; kilobytes: number }) => id,
+  payload: Schema.toStandardSchemaV1(Schema.Struct({ id: Schema.String, kilobytes: Schema.Finite })),
+  key: ({ id }) => id,
   run: (run, { kilobytes }) => run.step("query", () => itemsOf(kilobytes))
 })
 
@@ -58,7 +59,8 @@ export const Parent = workflow("Parent", {
 export const Vote = event("Vote", { repeats: true })
 
 export const Ballot = workflow("Ballot", {
-  key: ({ id }: { id: string; votes: number }) => id,
+  payload: Schema.toStandardSchemaV1(Schema.Struct({ id: Schema.String, votes: Schema.Finite })),
+  key: ({ id }) => id,
   events: [Vote],
   async run(run, { votes }) {
     for (let vote = 0; vote < votes; vote++) await run.wait(Vote)

@@ -1,5 +1,6 @@
 /** Workflows with streams, labels and limits. The other rows measure replicas that have none of them. */
 import { event, stream, workflow } from "@dkv/hosting/promise"
+import { Schema } from "effect"
 import { randomBytes } from "node:crypto"
 import { setImmediate, setTimeout } from "node:timers/promises"
 import { queuePlaces, streamTokens, timedTokens, tokenPauseMillis } from "../Limits.ts"
@@ -12,7 +13,8 @@ export const ready = "ready"
 
 /** Appends its history in entries of 1 kB, and after `Go` its tokens. Each has its own turn of the event loop, as from a socket. */
 export const Answer = workflow("Answer", {
-  key: ({ id }: { id: string; historyKilobytes: number }) => id,
+  payload: Schema.toStandardSchemaV1(Schema.Struct({ id: Schema.String, historyKilobytes: Schema.Finite })),
+  key: ({ id }) => id,
   streams: [Tokens],
   async run(run, { historyKilobytes }) {
     await run.step("history", async ({ append }) => {

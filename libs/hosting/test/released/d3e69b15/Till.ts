@@ -1,9 +1,11 @@
 /** An actor that gets its messages over HTTP, from a user whom `authorize` has allowed. Its stored results have fingerprints. */
 import { actor, type Application } from "@dkv/hosting/promise"
 import assert from "node:assert"
+import { z } from "zod"
 
 export const Till = actor("Till", {
   initial: [] as Array<string>,
+  payloads: { pay: z.number(), refund: z.number() },
   calls: {
     pay: (self, cents: number) => self.state.push(`pay ${cents} by ${self.caller}`),
     refund: (self, cents: number) => self.state.push(`refund ${cents} by ${self.caller}`)

@@ -18,6 +18,13 @@ const withoutNewOptions = (today: any, released: any): unknown => {
   )
 }
 
+/** A call or an event without a schema takes no payload. Up to 0.4.0, OpenAPI gave it a body with the schema `{}`. */
+const withoutUncheckedBodies = (line: string): Asker.Answer =>
+  JSON.parse(line, (name, value) => {
+    const title = name === "requestBody" ? value.content["application/json"].schema.$ref?.split("/").at(-1) : name
+    return title?.endsWith(".payload") && line.includes(`"${title}":{}`) ? undefined : value
+  })
+
 /** `Recording.ts` has written the file. `changed` has the answers that differ on purpose, by their lines in it. */
 export const expectAnswers = async (
   definition: Definition,
@@ -27,7 +34,7 @@ export const expectAnswers = async (
 ): Promise<void> => {
   silenceLog()
   const answers = Fs.readFileSync(file, "utf8").trimEnd().split("\n")
-    .map((line, at): Asker.Answer => ({ ...JSON.parse(line), ...changed[at + 1] }))
+    .map((line, at): Asker.Answer => ({ ...withoutUncheckedBodies(line), ...changed[at + 1] }))
   expect(answers).toHaveLength(requests.length)
 
   await withShop(definition, async (shop) => {

@@ -24,11 +24,11 @@ import { appendFileSync, existsSync } from "node:fs"
 import { createInterface } from "node:readline"
 import { setTimeout as sleep } from "node:timers/promises"
 
-interface Payload {
-  readonly id: string
-  readonly kind: string
-  readonly round?: number
-}
+const Payload = Schema.toStandardSchemaV1(
+  Schema.Struct({ id: Schema.String, kind: Schema.String, round: Schema.optionalKey(Schema.Finite) })
+)
+
+type Payload = typeof Payload.Type
 
 const [version, address, endpoints] = process.argv.slice(2)
 const options = { leaseTtl: "20 seconds", sharding: { shardsPerGroup: 12 } } as const
@@ -125,7 +125,7 @@ const body = async (run: Run<Payload>, { id, kind, round = 1 }: Payload): Promis
   return step(run, "ship")
 }
 
-const Order = workflow("Order", { key: ({ id }: Payload) => id, events: [Nudge, Go], run: body })
+const Order = workflow("Order", { payload: Payload, key: ({ id }) => id, events: [Nudge, Go], run: body })
 
 /** A workflow of Effect's own operations. */
 const Invoice = Workflow.make("Invoice", {
@@ -146,9 +146,10 @@ const InvoiceLive = Invoice.toLayer(Effect.fnUntraced(function*({ id }) {
 
 /** A workflow with repeated events, a stream, a label and a limit on its runs. */
 const Answers = stream<string>("Answers")
-const Say = event<string>("say", { repeats: true })
+const Say = event("say", Schema.toStandardSchemaV1(Schema.String), { repeats: true })
 const Chat = workflow("Chat", {
-  key: ({ id }: Payload) => id,
+  payload: Payload,
+  key: ({ id }) => id,
   events: [Say, Nudge, Go],
   limit: { key: "chats", concurrent: 10 },
   async run(run) {
