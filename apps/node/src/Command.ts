@@ -4,7 +4,7 @@ import type { GossipSettings } from "@dkv/member"
 import { Effect, Result } from "effect"
 import { Command } from "effect/cli"
 import type { GlobalFlag } from "effect/cli"
-import { OpenPorts, QuotedName, SingleMemberCheck } from "@dkv/member/internal/start"
+import { OpenPorts, QuotedName, S3Access, SingleMemberCheck } from "@dkv/member/internal/start"
 import * as SettingWarnings from "./SettingWarnings.ts"
 import * as EtcdArguments from "./etcd/EtcdArguments.ts"
 import { flags } from "./Flags.ts"
@@ -97,6 +97,7 @@ export const command = Command.make(
     const settings = yield* Effect.flatMap(fromTranslation(translation), QuotedName.keep)
     const refusal = OpenPorts.refusalOf(settings)
     if (refusal !== undefined) return yield* new UsageError({ message: refusal })
+    yield* Effect.mapError(S3Access.checkUnused(settings.backupUrl), ({ message }) => new UsageError({ message }))
     yield* Tls.check(settings.tls)
     if (settings.gossip !== undefined) yield* checkGossipFiles(settings.gossip)
     if (typed.initialCluster === undefined && settings.join === undefined) {

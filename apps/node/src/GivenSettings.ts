@@ -2,6 +2,7 @@
 import { Environment, UnknownVariables } from "@dkv/cli"
 import { Quotes } from "@dkv/cli/internal"
 import { type MemberConfig, MemberSettings, V0Variables } from "@dkv/member"
+import { S3Access } from "@dkv/member/internal/start"
 import { Effect } from "effect"
 import type { FileSystem } from "effect"
 import * as EtcdSettings from "./etcd/EtcdSettings.ts"
@@ -23,8 +24,13 @@ export const checkVariables = Effect.fnUntraced(
     const keys = new Map<string, MemberSettings.SettingKey>(
       MemberSettings.keys.map((key) => [MemberSettings.settings[key].variable, key])
     )
-    const known = [...keys.keys(), ...V0Variables.areUsed(typed, yield* v0Texts) ? V0Variables.names : []]
-    const isGiven = (name: string): boolean => keys.has(name) && typed[keys.get(name)!] !== undefined
+    const known = [
+      ...keys.keys(),
+      ...S3Access.variables,
+      ...V0Variables.areUsed(typed, yield* v0Texts) ? V0Variables.names : []
+    ]
+    const isGiven = (name: string): boolean =>
+      keys.has(name) ? typed[keys.get(name)!] !== undefined : S3Access.variables.includes(name) && variables.has(name)
     const { refusal, warnings } = UnknownVariables.check(variables, "member", known, isGiven)
     if (refusal !== undefined) return yield* new UsageError({ message: refusal })
     return [...warnings, ...known.flatMap((name) => Quotes.warningsOf(name, variables.get(name)?.value))]

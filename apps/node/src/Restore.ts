@@ -140,7 +140,7 @@ const reportOf = (
     `start ${name} as usual${rest}`,
     ...url === undefined ? [] : [
       `its last restored write is of ${time}. To replace the old cluster, stop that, and start with DKV_BACKUP_URL=${url}. ` +
-      "To look at a copy, start without DKV_BACKUP_URL and its key"
+      "To look at a copy, start without the variables DKV_BACKUP_*"
     ],
     ...HoldAdvice.of(held, time)
   ].join("\n")

@@ -1,6 +1,7 @@
 /** What starts a member, and the checks of a start, for the programs that hold a member. It is no entry point of the package `dkv`. */
 export { TimeText } from "@dkv/protocol"
 export { UrlText } from "@dkv/protocol/internal"
+export * as S3Access from "./archive/buckets/S3Access.ts"
 export * as BackupHook from "./backup/BackupHook.ts"
 export * as BackupNames from "./backup/BackupNames.ts"
 export * as ConfigOptions from "./config/ConfigOptions.ts"

@@ -10,7 +10,7 @@ import * as Programs from "./Programs.ts"
 
 export const bucket = "backups"
 
-/** Those of AWS that lead to the server. */
+/** Those that lead to the server. */
 export type Variables = Readonly<Record<string, string>>
 
 const user = "test-user"
@@ -42,10 +42,9 @@ export const start: Effect.Effect<Variables, never, Scope.Scope> = Effect.gen(fu
     Effect.orDie
   )
   return {
-    AWS_ENDPOINT_URL_S3: `http://${address}`,
-    AWS_ACCESS_KEY_ID: user,
-    AWS_SECRET_ACCESS_KEY: password,
-    AWS_SESSION_TOKEN: "",
-    AWS_REGION: "us-east-1"
+    DKV_BACKUP_ENDPOINT: `http://${address}`,
+    DKV_BACKUP_ACCESS_KEY_ID: user,
+    DKV_BACKUP_SECRET_ACCESS_KEY: password,
+    DKV_BACKUP_REGION: "us-east-1"
   }
 })

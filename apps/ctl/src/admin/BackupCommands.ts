@@ -120,7 +120,7 @@ export const backupList = Command.make(
   ({ url }) => Effect.flatMap(continuous, ({ list }) => list(url))
 ).pipe(
   Command.withDescription(
-    "Shows the first and the last time and revision of a continuous backup, its bases, and its last writer. It only reads the bucket, with the variables AWS_* and DKV_BACKUP_KEY of this process."
+    "Shows the first and the last time and revision of a continuous backup, its bases, and its last writer. It only reads the bucket, with the credentials of S3 and DKV_BACKUP_KEY of this process."
   ),
   Command.withShortDescription("Show what a continuous backup can restore"),
   Command.withExamples([{ command: "dkvctl backup list s3://backups/shop", description: "Before dkv restore --to" }])

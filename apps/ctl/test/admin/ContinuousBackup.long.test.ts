@@ -15,7 +15,7 @@ const setUp = Effect.gen(function*() {
   for (const name of ["bucket", "tmp"]) Fs.mkdirSync(`${cwd}/${name}`)
   const [peer, client] = yield* FreePorts.take(2)
   const common = {
-    DKV_BACKUP_KEY: "hidden-0123456789-0123456789-012",
+    DKV_BACKUP_KEY: "Hidden-0123456789-0123456789-012",
     DKV_LISTEN_PEER_ADDRESS: `localhost:${peer}`,
     DKV_LISTEN_CLIENT_ADDRESS: `localhost:${client}`,
     DKVCTL_ENDPOINT: `localhost:${client}`,
@@ -136,9 +136,9 @@ it.live("dkv restore goes back to a time or a revision, and only reads the bucke
     // The old writer has been silent for long.
     for (const file of objects) Fs.utimesSync(file, 1, 1)
     Fs.rmSync(`${cwd}/data`, { recursive: true })
-    // A member that has only waited leaves nothing that a restore must keep.
-    const waiting = yield* dkv([], { DKV_BACKUP_URL: `file://${cwd}/unmounted` })
-    yield* Effect.andThen(waiting.logs("it waits until it can use"), waiting.stop("SIGKILL"))
+    // A member that was refused leaves nothing that a restore must keep.
+    const refused = yield* dkv([], { DKV_BACKUP_URL: `file://${cwd}/unmounted` })
+    assert.include((yield* refused.result).text, "is missing: mount its disk")
     yield* restore([url, `--to-revision=${revision}`])
     yield* start
     assert.strictEqual((yield* ctl("get a")).text, "1")

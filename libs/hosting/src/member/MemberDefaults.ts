@@ -4,8 +4,8 @@
  */
 import { MemoryShare } from "@dkv/base"
 import { Address, MemberConfig, MemberSettings } from "@dkv/member"
-import { NodeMemory, QuotedName } from "@dkv/member/internal/start"
-import type { ActorsError } from "@dkv/runtime"
+import { NodeMemory, QuotedName, S3Access } from "@dkv/member/internal/start"
+import { ActorsError } from "@dkv/runtime"
 import { type Directory, Options, UnusedVariables } from "@dkv/runtime/internal"
 import { type Config, Effect } from "effect"
 
@@ -29,7 +29,8 @@ export const read = Effect.fnUntraced(function*(
     if (text !== undefined) typed[key] = { text, from }
   }
   const isListed = (typed.initialCluster ?? typed.join) !== undefined
-  yield* UnusedVariables.checkMember(MemberSettings.keys.map((key) => MemberSettings.settings[key].variable))
+  const variables = MemberSettings.keys.map((key) => MemberSettings.settings[key].variable)
+  yield* UnusedVariables.checkMember([...variables, ...S3Access.variables])
   if (!isListed) yield* UnusedVariables.checkFounding(dataDirectory)
   const listeningOn = (text: string) => {
     const own = { text, from: "the member's address" }
@@ -42,6 +43,7 @@ export const read = Effect.fnUntraced(function*(
     ? peerAddress
     : `:${Address.parse(peerAddress)!.port}`
   const config = yield* Effect.flatMap(listeningOn(listen), QuotedName.keep)
+  yield* Effect.mapError(S3Access.checkUnused(config.backupUrl), ({ message }) => new ActorsError({ message }))
   const whole = NodeMemory.bytesOf(config.memoryBytes)
   return { ...config, memoryBytes: Math.max(whole - programBytes, MemoryShare.bytesMin), isListed }
 })

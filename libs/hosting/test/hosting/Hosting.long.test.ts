@@ -212,7 +212,7 @@ it.concurrent(
     const variables = {
       ...await Effect.runPromise(Scope.provide(Minio.start, scope)),
       DKV_BACKUP_URL: `s3://${Minio.bucket}/shop`,
-      DKV_BACKUP_KEY: "test-key-0123456789-0123456789-0"
+      DKV_BACKUP_KEY: "test-key-0123456789-0123456789-A"
     }
     const first = start(variables)
     for (const total of ["1", "2"]) expect(await first.ask("add")).toBe(total)

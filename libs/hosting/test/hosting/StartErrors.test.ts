@@ -64,6 +64,9 @@ it.each([
   ["DKV_BACKUP_URL", `"/mnt/a"`, "DKV_BACKUP_URL is a path: write file:///mnt/a"],
   ["DKV_BACKUP_BUCKET", "a", "did you mean DKV_BACKUP_URL?"],
   ["DKV_BACKUP_PASSWORD", "a", "did you mean DKV_BACKUP_KEY?"],
+  ["DKV_BACKUP_S3_ENDPOINT", "a", "did you mean DKV_BACKUP_ENDPOINT?"],
+  ["DKV_BACKUP_ENDPOINT", "http://127.0.0.1:1", "no effect without s3:// in DKV_BACKUP_URL"],
+  ["DKV_BACKUP_DIR", "/mnt/a", "DKV_BACKUP_DIR needs DKV_BACKUP_INTERVAL"],
   ["DKV_BACKUP_KEEP", "7d", "did you mean DKV_BACKUP_WINDOW?"],
   ["DKV_DATA_DIR", "'/my", "the quote in DKV_DATA_DIR is not closed"]
 ])("serve refuses %s=%s", async (name, value, message) => {

@@ -31,6 +31,8 @@ export interface Options {
 export interface Archive {
   readonly bucket: Bucket
   readonly windowMillis: number
+  /** Why its key may only open a backup that exists. */
+  readonly keyFault: string | undefined
   /** Returns false if the name is taken. */
   readonly create: (name: string, content: Uint8Array) => Effect.Effect<boolean, BucketError>
   readonly get: (name: string) => Effect.Effect<Uint8Array, Failure>
@@ -41,6 +43,10 @@ export const make = (bucket: Bucket, { key, windowMillis = Limits.windowMillis }
   return {
     bucket,
     windowMillis,
+    keyFault: key === undefined || isEncoded(key)
+      ? undefined
+      : "the key of a new backup must be hex or Base64, and this one is not. dkv expands no variable, command or " +
+        "reference in it: give the key itself, or make one with openssl rand -hex 32",
     create: (name, content) => Effect.suspend(() => bucket.create(name, seal.close(name, content))),
     get: (name) =>
       Effect.flatMap(
@@ -59,13 +65,20 @@ export const make = (bucket: Bucket, { key, windowMillis = Limits.windowMillis }
   }
 }
 
+/** A path or words in one case may have only the characters of Base64, but random bytes give letters of both cases. */
+const isEncoded = (key: string): boolean =>
+  /^[\w+/-]+={0,2}$/.test(key) && (!/[/_-]/.test(key) || (/[a-z]/.test(key) && /[A-Z]/.test(key)))
+
 export const faulty = ({ url }: Bucket, name: string, why: string, isOfNewer?: boolean): ArchiveError =>
   new ArchiveError({ message: `the object ${name} of ${url} ${why}`, isOfNewer })
 
-/** Fails if the server lets a second writer replace an object. Two writers could then mix their histories. */
-export const checkServer = Effect.fnUntraced(function*({ bucket }: Archive): Effect.fn.Return<void, Failure> {
+/** Tries all that a writer and a restore need. A server must not let a second writer replace an object, or two histories could mix. */
+export const checkServer = Effect.fnUntraced(function*({ bucket, keyFault }: Archive): Effect.fn.Return<void, Failure> {
+  // The list comes first, so a wrong endpoint gets no object.
+  const records = yield* bucket.list({ prefix: "log/", limit: 1 })
+  if (records.length === 0 && keyFault !== undefined) return yield* new ArchiveError({ message: keyFault })
   const create = bucket.create("README", Buffer.from(readme))
-  if (!(yield* create) || !(yield* create)) return
+  if (!(yield* create) || !(yield* create)) return yield* Effect.asVoid(bucket.get("README"))
   return yield* new ArchiveError({
     message:
       `the server of ${bucket.url} ignores conditional writes (If-None-Match), so two writers could mix their data. ` +

@@ -4,6 +4,8 @@ import { type Effect, Schema } from "effect"
 /** The bucket has not answered, or has refused. A write may have taken effect. The message has no credentials. */
 export class BucketError extends Schema.TaggedError<BucketError>()("BucketError", {
   message: Schema.String,
+  /** The same request fails again until an operator changes a setting, or the bucket. */
+  isLasting: Schema.optional(Schema.Boolean),
   cause: Schema.optional(Schema.Defect())
 }) {}
 

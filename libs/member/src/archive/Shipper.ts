@@ -3,7 +3,7 @@
  * so that the next leader can go on without a new base.
  */
 import { Periodic } from "@dkv/base"
-import { MemberStopped } from "@dkv/raft"
+import type { MemberStopped } from "@dkv/raft"
 import { Clock, Effect, Exit, Option, Scope } from "effect"
 import * as MemberId from "../identity/MemberId.ts"
 import * as Archive from "./Archive.ts"
@@ -67,14 +67,8 @@ export class Shipper {
     const { role, term } = yield* member.node.status
     if (role !== "Leader" || this.writer?.own.term !== term) yield* this.stopWriting()
     if (role !== "Leader") return yield* this.follow(member)
-    if (!this.hasCheckedServer) {
-      yield* Effect.catchTag(
-        Archive.checkServer(member.archive),
-        "ArchiveError",
-        ({ message }) => Effect.fail(new MemberStopped({ message }))
-      )
-      this.hasCheckedServer = true
-    }
+    if (!this.hasCheckedServer) yield* Archive.checkServer(member.archive)
+    this.hasCheckedServer = true
     if (this.writer === undefined) {
       const scope = Scope.makeUnsafe()
       this.writer = { scope, own: new Writer({ ...member, marks: this.marks }, term, yield* MemberId.make, scope) }

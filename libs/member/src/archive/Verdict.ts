@@ -85,10 +85,10 @@ export const whyNotSilent = (url: string, { ageMillis, head }: End): string | un
     ? undefined
     : `${head.member} of cluster ${head.cluster} has just written to ${url}, so it may still run. ` +
       `This member takes over when that one has been silent for ${Limits.silenceMillis / 1000} s. ` +
-      "If it is not meant to replace it, start it without DKV_BACKUP_URL and its key"
+      "If it is not meant to replace it, start it without the variables DKV_BACKUP_*"
 
 const replaced = (url: string, by: string): Verdict => ({
   _tag: "Replaced",
   reason: `${by} has continued the history in ${url}, so the data of this member is out of date. It is kept. ` +
-    "To go on with the backup, move the data directory away. To look at this data, start without DKV_BACKUP_URL and its key"
+    "To go on with the backup, move the data directory away. To look at this data, start without the variables DKV_BACKUP_*"
 })

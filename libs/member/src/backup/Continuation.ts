@@ -39,21 +39,24 @@ export const settle = Effect.fnUntraced(function*<E, R>(
   if (continues?.cluster === clusterId.value) {
     return yield* until(self, archive, () => takeOver(self, archive, continues))
   }
-  const found = Effect.andThen(Archive.checkServer(archive), Records.end(archive))
-  // The running member reports a bucket that it cannot reach or read.
-  const end = Option.getOrUndefined(yield* Effect.option(Effect.timeout(found, Limits.startMillis)))
+  // The running member reports a bucket that it cannot use.
+  const found = yield* Effect.option(Effect.timeout(Records.end(archive), Limits.startMillis))
+  if (Option.contains(found, undefined) && archive.keyFault !== undefined) return yield* stopped(archive.keyFault)
+  const end = Option.getOrUndefined(found)
   const verdict = end && Verdict.ofCluster(archive.bucket.url, end, { cluster: clusterId.value, formerClusters })
   if (verdict?._tag === "Replaced" || verdict?._tag === "Other") return yield* stopped(verdict.reason)
 })
 
-/** Why the members must not found a new cluster, if there is a reason. */
-export const whyNotFound = (archive: Archive.Archive | undefined): Effect.Effect<string | undefined> =>
-  archive === undefined ? Effect.undefined : Effect.match(Records.newest(archive), {
-    onFailure: (error) => unreachable(archive, error),
-    onSuccess: (found) =>
+/** Why the members must not found a new cluster yet, if there is a reason. */
+export const whyNotFound = (archive: Archive.Archive | undefined): Effect.Effect<string | undefined, MemberStopped> =>
+  archive === undefined ? Effect.undefined : Records.newest(archive).pipe(
+    Effect.tap((found) => found === undefined ? Archive.checkServer(archive) : Effect.void),
+    Effect.map((found) =>
       found && `no member has data, but ${archive.bucket.url} has a backup, so no empty cluster is founded. ` +
         `Stop this member, run dkv restore ${archive.bucket.url} with its flags, and start it again`
-  })
+    ),
+    Effect.catch((error) => waitOrStop(archive, error))
+  )
 
 /** Repeats an attempt while it returns a reason to wait. */
 const until = Effect.fnUntraced(function*<E, R>(
@@ -63,14 +66,13 @@ const until = Effect.fnUntraced(function*<E, R>(
 ): Effect.fn.Return<void, E | MemberStopped, R> {
   const report = Bootstrap.reporter(Effect.logWarning)
   while (true) {
-    const result = yield* Effect.result(Effect.andThen(Archive.checkServer(archive), attempt))
-    if (result._tag === "Failure" && result.failure instanceof Archive.ArchiveError) {
-      return yield* stopped(result.failure.message)
-    }
-    if (result._tag === "Failure" && !(result.failure instanceof BucketError)) {
-      return yield* Effect.fail(result.failure as E)
-    }
-    const reason = result._tag === "Success" ? result.success : unreachable(archive, result.failure as BucketError)
+    const reason = yield* Effect.catch(
+      Effect.andThen(Archive.checkServer(archive), attempt),
+      (error): Effect.Effect<string, E | MemberStopped> =>
+        error instanceof Archive.ArchiveError || error instanceof BucketError
+          ? waitOrStop(archive, error)
+          : Effect.fail(error)
+    )
     if (reason === undefined) return
     self.setWaiting(reason)
     yield* Effect.andThen(report(reason), Effect.sleep(Limits.lookMillis))
@@ -140,7 +142,7 @@ const takeOver = Effect.fnUntraced(function*(self: MemberIdentity, archive: Arch
 })
 
 const again =
-  "Restore again into an empty data directory. To keep this data as a copy, start it with another URL, or without DKV_BACKUP_URL and its key"
+  "Restore again into an empty data directory. To keep this data as a copy, start it with another URL, or without the variables DKV_BACKUP_*"
 
 /**
  * Appends the first record of a restored cluster. Its base is that of the restore, with the records that it has applied. So its writes
@@ -188,7 +190,15 @@ const discardPartial = Effect.fnUntraced(function*<E, R>(self: MemberIdentity, p
   yield* self.update(Struct.omit(["isRestoring"]))
 })
 
-const unreachable = ({ bucket }: Archive.Archive, { message }: Archive.Failure): string =>
-  `it waits until it can use ${bucket.url}, which may have the data of this store: ${message}`
+/** Returns the reason to wait, unless waiting cannot help. */
+const waitOrStop = (
+  { bucket: { url } }: Archive.Archive,
+  error: Archive.Failure
+): Effect.Effect<string, MemberStopped> =>
+  error._tag === "ArchiveError"
+    ? Effect.fail(stopped(error.message))
+    : error.isLasting === true
+    ? Effect.fail(stopped(`this store does not start, because it cannot use ${url}: ${error.message}`))
+    : Effect.succeed(`it waits until it can use ${url}, which may have the data of this store: ${error.message}`)
 
 const stopped = (message: string): MemberStopped => new MemberStopped({ message })

@@ -80,7 +80,7 @@ export const check = (
 
 export const checkKey = (key: string, name: string): Result.Result<void, string> =>
   key.length >= keyLengthMin ? Result.void : Result.fail(
-    `${name} has fewer than ${keyLengthMin} characters, so it could be guessed: make a key with openssl rand -base64 32`
+    `${name} has fewer than ${keyLengthMin} characters, so it could be guessed: make a key with openssl rand -hex 32`
   )
 
 export const checkApart = (backup: string, dataDirectory: string): Result.Result<void, string> =>

@@ -259,14 +259,14 @@ export const settings = {
     metavar: "URL",
     description:
       "Keep a continuous backup in s3://BUCKET/PREFIX, or in file:///PATH on another disk; the same on all members. " +
-      "S3 takes its credentials and its endpoint from the variables AWS_*"
+      "S3 also takes DKV_BACKUP_ACCESS_KEY_ID, DKV_BACKUP_SECRET_ACCESS_KEY, DKV_BACKUP_REGION and DKV_BACKUP_ENDPOINT"
   },
   backupKey: {
     flag: "backup-key",
     variable: "DKV_BACKUP_KEY",
     type: "secret",
     metavar: "KEY",
-    description: "Encrypts the continuous backup; at least 32 random characters"
+    description: "Encrypts the continuous backup; at least 32 random characters in hex or Base64"
   },
   backupKeyFile: file(
     "backup-key-file",

@@ -98,9 +98,9 @@ const backups = (
 ): Result.Result<Pick<Tuning, "backupInterval" | "backupDirectory">, MemberConfigError> =>
   Result.gen(function*() {
     const [from, text] = [given.from("backupInterval"), given.text("backupInterval")]
-    // A script may have a variable `DKV_BACKUP_DIR` of its own, so only the flag is refused.
-    if (!given.has("backupInterval") && given.has("backupDir") && given.from("backupDir").startsWith("--")) {
-      return yield* wrong("--backup-dir needs --backup-interval: add for example --backup-interval 1h")
+    if (!given.has("backupInterval") && given.has("backupDir")) {
+      const interval = given.from("backupDir").startsWith("--") ? "--backup-interval" : "DKV_BACKUP_INTERVAL"
+      return yield* wrong(`${given.from("backupDir")} needs ${interval}, or no backup is saved: give for example 1h`)
     }
     const backupInterval = yield* time(given, "backupInterval", "1h, or 0 for no backups")
     if (backupInterval === 0) return {}

@@ -6,7 +6,7 @@
  * here again with the same id, and the next rounds show how far it had got.
  */
 import { Address, Monotonic } from "@dkv/protocol"
-import { MembershipError } from "@dkv/raft"
+import { MembershipError, type MemberStopped } from "@dkv/raft"
 import type { Control } from "@dkv/transport"
 import { Deferred, Effect, Option } from "effect"
 import type { Duration } from "effect"
@@ -30,10 +30,10 @@ export const run = Effect.fnUntraced(
   function*(
     self: MemberIdentity,
     listenAddress?: string,
-    whyNotFound: Effect.Effect<string | undefined> = Effect.undefined
+    whyNotFound: Effect.Effect<string | undefined, MemberStopped> = Effect.undefined
   ): Effect.fn.Return<
     Record,
-    MemberRecordError,
+    MemberRecordError | MemberStopped,
     Control.Control
   > {
     const record = self.record()

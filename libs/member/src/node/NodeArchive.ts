@@ -12,10 +12,10 @@ import * as BackupSettings from "../config/BackupSettings.ts"
 export interface Options {
   /**
    * Where the cluster keeps its continuous backup: `s3://BUCKET/PREFIX`, or `file:///PATH` for a directory that exists on another disk.
-   * The credentials and the endpoint of S3 come from the variables `AWS_*`. Default: it has none.
+   * The credentials and the endpoint of S3 come from variables, such as `DKV_BACKUP_ENDPOINT`. Default: it has none.
    */
   readonly backupUrl?: string | undefined
-  /** Encrypts that backup. It has at least 32 random characters, and a restore needs it. Default: no encryption. */
+  /** Encrypts that backup. It has at least 32 random characters in hex or Base64, and a restore needs it. Default: no encryption. */
   readonly backupKey?: Redacted.Redacted<string> | string | undefined
   /** A file with that key, in place of `backupKey`. */
   readonly backupKeyFile?: string | undefined
@@ -63,7 +63,7 @@ const keyIn = Effect.fnUntraced(function*(file: string): Effect.fn.Return<string
   const key = bytes.toString().trim()
   if (!isUtf8(bytes) || /\p{Cc}/u.test(key)) {
     return yield* new Archive.ArchiveError({
-      message: "the file with the key of the backup is not one line of text: make a key with openssl rand -base64 32"
+      message: "the file with the key of the backup is not one line of text: make a key with openssl rand -hex 32"
     })
   }
   return yield* Effect.as(orRefused(BackupSettings.checkKey(key, "the key of the backup")), key)

@@ -25,14 +25,16 @@ export const around = <A, E, R>(
   member: Layer.Layer<A | Kv.Kv | Dkv, E, R>,
   options: Options & Pick<MemberOptions, "name" | "version"> & { readonly dataDirectory: string }
 ): Layer.Layer<A | Kv.Kv | Dkv, E | MemberRecordError, R> => {
-  const { backupDirectory: path = defaultDirectory(options.dataDirectory), backupInterval = 0 } = options
+  // A directory without an interval would never get a backup.
+  const { backupDirectory, backupInterval = backupDirectory === undefined ? 0 : NaN } = options
+  const path = backupDirectory ?? defaultDirectory(options.dataDirectory)
   const intervalMillis = typeof backupInterval === "number"
     ? backupInterval
     : Option.match(Duration.fromInput(backupInterval), { onNone: () => NaN, onSome: Duration.toMillis })
   if (intervalMillis === 0) return member
   if (!Number.isFinite(intervalMillis) || intervalMillis < Limits.backupIntervalMillisMin) {
     const message =
-      `backupInterval is not valid: give at least ${Limits.backupIntervalMillisMin} ms, or 0 for no backups`
+      `backupInterval is missing or not valid: give at least ${Limits.backupIntervalMillisMin} ms, or 0 for no backups`
     return Layer.effectContext(Effect.fail(new MemberRecordError({ message })))
   }
   const directory = { path, member: options.name, freeBytes: freeBytesOf(path) }

@@ -1,7 +1,9 @@
 /** Who may continue the history in a bucket. */
 import { type Disk, makeDisk } from "@dkv/fixtures/Disks"
+import { listOf } from "@dkv/fixtures/Members"
 import { assert } from "@effect/vitest"
 import { Clock, Effect } from "effect"
+import * as Archive from "../../src/archive/Archive.ts"
 import { type Bucket, BucketError } from "../../src/archive/Bucket.ts"
 import * as MemoryBucket from "../../src/archive/buckets/MemoryBucket.ts"
 import * as Limits from "../../src/archive/Limits.ts"
@@ -116,18 +118,53 @@ test("another store does not start with a used bucket", function*(site) {
   assert.deepStrictEqual(yield* site.keysAt(), ["one"])
 })
 
-for (const isUsed of [false, true]) {
-  test(`a server that ignores conditional writes is refused (used directory: ${isUsed})`, function*(site) {
-    const disk = makeDisk()
-    if (isUsed) yield* Effect.flatMap(site.start("a", { disk }), ({ put, stop }) => Effect.andThen(put("one"), stop))
-    const create: Bucket["create"] = (name, bytes) =>
-      Effect.andThen(site.bucket.remove(name), site.bucket.create(name, bytes))
-    assert.include(
-      yield* (yield* site.start("a", { disk, bucket: { ...site.bucket, create } })).whyStopped,
-      "ignores conditional writes"
-    )
+const denied = Effect.fail(new BucketError({ message: "access is denied", isLasting: true }))
+
+const useless: Readonly<Record<string, (bucket: Bucket) => Partial<Bucket>>> = {
+  "ignores conditional writes": (bucket) => ({
+    create: (name, bytes) => Effect.andThen(bucket.remove(name), bucket.create(name, bytes))
+  }),
+  "access is denied": () => ({ get: () => denied })
+}
+
+for (const [cause, change] of Object.entries(useless)) {
+  test(`a new store refuses a bucket that can never work: ${cause}`, function*(site) {
+    const bucket = { ...site.bucket, ...change(site.bucket) }
+    assert.include(yield* (yield* site.start("a", { bucket })).whyStopped, cause)
+    const world = yield* newWorld
+    const names = ["a", "b"]
+    const both = yield* Effect.forEach(names, (name) => site.start(name, { names, bucket }, world))
+    assert.include(yield* Effect.raceAll(both.map(({ whyStopped }) => whyStopped)), cause)
+  })
+
+  test(`a store with data serves beside such a bucket, and reports it: ${cause}`, function*(site) {
+    const first = yield* used(site, "one")
+    yield* first.stop
+    const member = yield* site.start("a", { disk: first.disk, bucket: { ...site.bucket, ...change(site.bucket) } })
+    yield* Effect.andThen(Effect.sleep(20_000), member.put("two"))
+    const { client } = yield* member.ready
+    assert.include((yield* client.status).continuousBackup?.failure, cause)
   })
 }
+
+test("a new backup needs a key in hex or Base64", function*(site) {
+  const texts = ["$(cat /run/secrets/key)", "${KEY}", "op://dkv/Key", "/run/secrets/key", "change-me", "YOUR_KEY"]
+  for (const key of texts) assert.include(yield* (yield* site.start("a", { key })).whyStopped, "hex or Base64")
+  const other = yield* site.start("a", { bucket: MemoryBucket.make() })
+  yield* Effect.andThen(other.put("other"), other.stop)
+  assert.include(yield* (yield* site.start("a", { disk: other.disk, key: "${KEY}" })).whyStopped, "hex or Base64")
+  assert.strictEqual(site.objects.size, 0)
+  for (const key of ["00ff", "/a+B/c0=", "aB-_0"]) assert.isUndefined(Archive.make(site.bucket, { key }).keyFault)
+})
+
+test("a backup that has another kind of key opens, and goes on", function*(site) {
+  const key = "${KEY}"
+  const archive = { ...Archive.make(site.bucket, { key }), keyFault: undefined }
+  const first = yield* (yield* newWorld).start("a", listOf(["a"]), { listensFirst: false, parts: { archive } })
+  yield* Effect.all([(yield* first.ready).client.put("one", ""), uploaded, first.stop])
+  yield* Effect.andThen((yield* site.start("a", { key })).put("two"), uploaded)
+  assert.deepStrictEqual(yield* site.keysAt({}, { key }), ["one", "two"])
+})
 
 test("a restore to a time takes the bucket over, and both branches can still be restored", function*(site) {
   const old = yield* used(site, "one")

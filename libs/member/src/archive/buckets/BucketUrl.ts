@@ -29,7 +29,7 @@ export const parse = (text: string): Result.Result<BucketUrl, string> => {
   return Result.fail("is no URL of a backup: write s3://BUCKET/PREFIX, or file:///PATH for a directory on another disk")
 }
 
-const withEndpoint = "write s3://BUCKET/PREFIX. For a server other than Amazon S3, also set AWS_ENDPOINT_URL"
+const withEndpoint = "write s3://BUCKET/PREFIX. For a server other than Amazon S3, also set DKV_BACKUP_ENDPOINT"
 
 /** A bucket may have dots in its name, so only these are taken for servers. */
 const server =
@@ -37,9 +37,13 @@ const server =
 
 const s3Of = (rest: string): Result.Result<S3, string> => {
   if (rest.includes("@")) {
-    return Result.fail("has credentials: leave them out, and set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+    return Result.fail(
+      "has credentials: leave them out, and set DKV_BACKUP_ACCESS_KEY_ID and DKV_BACKUP_SECRET_ACCESS_KEY"
+    )
   }
-  if (rest.includes("?")) return Result.fail("has a query: leave it out, and set AWS_REGION or AWS_ENDPOINT_URL")
+  if (rest.includes("?")) {
+    return Result.fail("has a query: leave it out, and set DKV_BACKUP_REGION or DKV_BACKUP_ENDPOINT")
+  }
   const [bucket = "", ...folders] = rest.replace(/\/+$/, "").split("/")
   if (server.test(bucket)) return Result.fail(`has a server in place of the bucket: ${withEndpoint}`)
   if (!/^[a-z\d][a-z\d.-]{1,61}[a-z\d]$/.test(bucket)) {

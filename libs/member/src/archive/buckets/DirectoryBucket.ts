@@ -148,12 +148,9 @@ const unless = <A>(codes: ReadonlyArray<string>, call: Promise<A>): Promise<A | 
 
 const failureOf = (root: string, cause: unknown): BucketError => {
   const { code = "", message, syscall } = cause as NodeJS.ErrnoException
-  if (code === "ENOENT") {
-    return new BucketError({ message: `the directory ${root} is missing: mount its disk, or create it`, cause })
-  }
+  const isLasting = ["ENOENT", "ENOTDIR", "EACCES", "EROFS", "EPERM", "ENOTSUP", "ENOSYS"].includes(code)
+  const failure = (message: string): BucketError => new BucketError({ message, isLasting, cause })
+  if (code === "ENOENT") return failure(`the directory ${root} is missing: mount its disk, or create it`)
   const lacksLinks = syscall === "link" && ["EPERM", "ENOTSUP", "ENOSYS"].includes(code)
-  return new BucketError({
-    message: lacksLinks ? `the file system of ${root} has no hard links (${code}): use another one` : message,
-    cause
-  })
+  return failure(lacksLinks ? `the file system of ${root} has no hard links (${code}): use another one` : message)
 }

@@ -2,11 +2,12 @@
  * A bucket in Amazon S3, or in a server with its API. Only a clear answer of such a server counts as "no object". The page of a proxy
  * or a missing bucket must not look like an unused one.
  *
- * Source: Amazon S3 User Guide, "How to prevent object overwrites with conditional writes"; API Reference, `GetObject` and
- * `ListObjectsV2`.
+ * Source: Amazon S3 User Guide, "How to prevent object overwrites with conditional writes"; API Reference, `PutObject`,
+ * `GetObject` and `ListObjectsV2`.
  */
 // @effect-diagnostics globalDate:off
 import { Effect } from "effect"
+import { hash } from "node:crypto"
 import { type Bucket, BucketError, type Listed } from "../Bucket.ts"
 import type * as BucketUrl from "./BucketUrl.ts"
 import * as ObjectNames from "./ObjectNames.ts"
@@ -24,18 +25,20 @@ export const make = ({ bucket, prefix: root, url }: BucketUrl.S3, access: S3Acce
   return {
     url,
     create: Effect.fnUntraced(function*(name, body) {
-      const put = send({ method: "PUT", url: urlOf(name), headers: { "if-none-match": "*" }, body })
+      // A bucket with Object Lock takes no put without a checksum.
+      const headers = { "if-none-match": "*", "content-md5": hash("md5", body, "base64") }
+      const put = send({ method: "PUT", url: urlOf(name), headers, body })
       let answer = yield* put
       for (const pause of conflictPausesMillis) {
         if (answer.status === 409) answer = yield* Effect.delay(put, pause)
       }
       if (answer.status === 412) return false
-      return answer.status === 200 ? true : yield* refusal(answer, "s3:PutObject")
+      return answer.status === 200 ? true : yield* refusal(answer, "s3:PutObject", access.names)
     }),
     get: Effect.fnUntraced(function*(name) {
       const answer = yield* send({ method: "GET", url: urlOf(name) })
       if (isMissing(answer)) return undefined
-      return answer.status === 200 ? answer.body : yield* refusal(answer, "s3:GetObject")
+      return answer.status === 200 ? answer.body : yield* refusal(answer, "s3:GetObject", access.names)
     }),
     list: Effect.fnUntraced(function*({ after, limit, prefix }) {
       const found: Array<Listed> = []
@@ -44,7 +47,7 @@ export const make = ({ bucket, prefix: root, url }: BucketUrl.S3, access: S3Acce
       while (from !== undefined && found.length < limit) {
         const query = queryOf({ "list-type": 2, "max-keys": limit - found.length, prefix: root + prefix, ...from })
         const answer = yield* send({ method: "GET", url: `${base}/?${query}` })
-        if (answer.status !== 200) return yield* refusal(answer, "s3:ListBucket")
+        if (answer.status !== 200) return yield* refusal(answer, "s3:ListBucket", access.names)
         const page = pageOf(answer, root)
         if (page === undefined) return yield* noList()
         found.push(...page.objects.filter(({ name }) => ObjectNames.isValid(name)))
@@ -55,7 +58,7 @@ export const make = ({ bucket, prefix: root, url }: BucketUrl.S3, access: S3Acce
     remove: Effect.fnUntraced(function*(name) {
       const answer = yield* send({ method: "DELETE", url: urlOf(name) })
       if (answer.status === 204 || answer.status === 200 || isMissing(answer)) return
-      return yield* refusal(answer, "s3:DeleteObject")
+      return yield* refusal(answer, "s3:DeleteObject", access.names)
     })
   }
 }
@@ -100,5 +103,6 @@ const textOf = (xml: string, element: string): string | undefined =>
 const noList = (): BucketError =>
   new BucketError({
     message: "the server has not answered with a list of objects and its date: " +
-      "check that AWS_ENDPOINT_URL is the address of an S3 API"
+      "check that DKV_BACKUP_ENDPOINT is the address of an S3 API, without the name of a bucket",
+    isLasting: true
   })

@@ -6,7 +6,7 @@
 import { AwsV4Signer } from "aws4fetch"
 import { Effect, Redacted } from "effect"
 import { BucketError } from "../Bucket.ts"
-import type { S3Access } from "./S3Access.ts"
+import type { Names, S3Access } from "./S3Access.ts"
 
 export interface Request {
   readonly method: "GET" | "PUT" | "DELETE"
@@ -55,12 +55,20 @@ export const sender = ({ credentials, region }: S3Access): Send => {
   return (request) =>
     once(request).pipe(
       Effect.retry({ times: 1, while: (code) => closed.includes(code) }),
-      Effect.mapError((code) =>
-        new BucketError({
-          message: `the server has not answered (${code}): check the network, AWS_ENDPOINT_URL and AWS_REGION`
-        })
-      )
+      Effect.mapError(unanswered)
     )
+}
+
+/** The codes are those of OpenSSL. Node reads `NODE_EXTRA_CA_CERTS` only at its start. */
+const unanswered = (code: string): BucketError => {
+  const isOfTls = /CERT|^UNABLE_TO_VERIFY|^ERR_SSL_(?:WRONG_VERSION|PACKET_LENGTH)/.test(code)
+  return new BucketError({
+    isLasting: isOfTls,
+    message: isOfTls
+      ? `the server has no trusted certificate (${code}): check the host and the https of DKV_BACKUP_ENDPOINT. ` +
+        "For a private CA, set NODE_EXTRA_CA_CERTS in the environment of the process, not in a .env file"
+      : `the server has not answered (${code}): check the network, DKV_BACKUP_ENDPOINT and DKV_BACKUP_REGION`
+  })
 }
 
 /** Fails with the code of the error. */
@@ -75,38 +83,51 @@ const attempt = <A>(bytes: number, run: () => Promise<A>): Effect.Effect<A, stri
 
 /** The name of an error of S3, such as `NoSuchKey`. */
 export const codeOf = ({ body }: Answer): string | undefined =>
-  /<Code>([A-Za-z]{1,64})<\/Code>/.exec(body.toString())?.[1]
+  /<Code>([A-Za-z.]{1,64})<\/Code>/.exec(body.toString())?.[1]
+
+/** These may pass by themselves, although their status is below 500. A machine sets its clock soon after its start. */
+const passing = ["RequestTimeout", "RequestTimeTooSkewed", "BadDigest", "IncompleteBody", "KMS.ThrottlingException"]
 
 /** `permission` is the one that the request needs. */
-export const refusal = (answer: Answer, permission: string): BucketError => {
+export const refusal = (answer: Answer, permission: string, names: Names): BucketError => {
+  const { status } = answer
   const code = codeOf(answer)
-  const what = `the server has answered with ${answer.status}${code === undefined ? "" : ` (${code})`}`
-  return new BucketError({ message: `${what}: ${adviceOf(answer.status, code, permission)}` })
+  const isBusy = (status >= 500 && status !== 501) || [408, 409, 429].includes(status)
+  const what = `the server has answered with ${status}${code === undefined ? "" : ` (${code})`}`
+  return new BucketError({
+    message: `${what}: ${isBusy ? "it is busy, or has a fault" : adviceOf(code, permission, names)}`,
+    isLasting: !isBusy && !passing.includes(code ?? "")
+  })
 }
 
-const adviceOf = (status: number, code: string | undefined, permission: string): string => {
+const adviceOf = (code: string | undefined, permission: string, names: Names): string => {
   switch (code) {
     case "NoSuchBucket":
       return "create the bucket, or correct its name"
+    // Only a list fails with this. The server has taken the name of the bucket for that of an object.
+    case "NoSuchKey":
+      return "the endpoint already names a bucket: leave that out of the host and the path of DKV_BACKUP_ENDPOINT"
     case "AccessDenied":
-      return `the credentials need the permission ${permission}`
+      return `the credentials need the permission ${permission}, and the rights to the KMS key of the bucket if it has one`
     case "InvalidAccessKeyId":
-      return "check AWS_ACCESS_KEY_ID. A server other than Amazon S3 also needs AWS_ENDPOINT_URL"
+      return `check ${names.accessKeyId}. A server other than Amazon S3 also needs DKV_BACKUP_ENDPOINT`
     case "SignatureDoesNotMatch":
-      return "check AWS_SECRET_ACCESS_KEY"
+      return `check ${names.secretAccessKey}`
     case "ExpiredToken":
     case "InvalidToken":
-      return "start this process with a new AWS_SESSION_TOKEN, or with credentials that do not expire"
+      return `start this process with a new ${names.sessionToken}, or with credentials that do not expire`
     case "RequestTimeTooSkewed":
       return "correct the clock of this machine"
     case "PermanentRedirect":
     case "TemporaryRedirect":
     case "AuthorizationHeaderMalformed":
     case "IllegalLocationConstraintException":
-      return "set AWS_REGION to the region of the bucket"
+    case "InvalidRegionName":
+      return "set DKV_BACKUP_REGION to the region of the bucket"
     case "NotImplemented":
       return "use a server that has conditional writes (If-None-Match), such as Amazon S3 or MinIO"
   }
-  if (status >= 500 || status === 429 || status === 409) return "it is busy, or has a fault"
-  return code === undefined ? "check that AWS_ENDPOINT_URL is the address of an S3 API" : "see the manual of the server"
+  return code === undefined
+    ? "check that DKV_BACKUP_ENDPOINT is the address of an S3 API"
+    : "see the manual of the server"
 }

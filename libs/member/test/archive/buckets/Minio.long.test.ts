@@ -32,7 +32,7 @@ it.live("prefixes are apart, and a wrong bucket or login is named", () =>
       (yield* Effect.flip((yield* open("s3://missing", env)).bucket.get("a"))).message,
       "create the bucket"
     )
-    for (const name of ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"]) {
+    for (const name of ["DKV_BACKUP_ACCESS_KEY_ID", "DKV_BACKUP_SECRET_ACCESS_KEY"]) {
       assert.include((yield* Effect.flip(listOf(`s3://${Minio.bucket}`, { [name]: "wrong" }))).message, `check ${name}`)
     }
   }), 120_000)

@@ -5,6 +5,7 @@ import { TestClock } from "effect/testing"
 import * as Http from "node:http"
 import type { AddressInfo } from "node:net"
 import { inspect } from "node:util"
+import * as Archive from "../../../src/archive/Archive.ts"
 import * as S3Access from "../../../src/archive/buckets/S3Access.ts"
 import * as S3Bucket from "../../../src/archive/buckets/S3Bucket.ts"
 import * as S3Request from "../../../src/archive/buckets/S3Request.ts"
@@ -137,7 +138,7 @@ it.effect("only NoSuchKey means that an object is missing", () =>
     const { bucket } = yield* replying([404, error("NoSuchKey")], [404, error("NoSuchBucket")], [404, "not found"])
     assert.isUndefined(yield* bucket.get("a"))
     assert.include((yield* Effect.flip(bucket.get("a"))).message, "create the bucket")
-    assert.include((yield* Effect.flip(bucket.get("a"))).message, "check that AWS_ENDPOINT_URL")
+    assert.include((yield* Effect.flip(bucket.get("a"))).message, "check that DKV_BACKUP_ENDPOINT")
   }))
 
 it.effect("no redirect is followed, and no error has the credentials or the endpoint", () =>
@@ -161,7 +162,8 @@ it.effect("the variables of AWS are read in their usual order, without their quo
   }))
 
 it.effect.each<readonly [string, string]>([
-  ["AWS_SECRET_ACCESS_KEY", ""],
+  ["DKV_BACKUP_ACCESS_KEY_ID", "hidden"],
+  ["DKV_BACKUP_ENDPOINT", "hidden:9000"],
   ["AWS_SESSION_TOKEN", "hidden\nhidden"],
   ["AWS_ENDPOINT_URL", "hidden:9000"],
   ["AWS_ENDPOINT_URL", "http://hidden:hidden@127.0.0.1:1"],
@@ -171,6 +173,51 @@ it.effect.each<readonly [string, string]>([
     const { message } = yield* Effect.flip(accessOf({ ...secrets, [name]: value }))
     assert.include(message, name)
     assert.notInclude(message, "hidden")
+  }))
+
+it.effect("the variables of the backup win, and its keys get no session token of AWS", () =>
+  Effect.gen(function*() {
+    const access = yield* accessOf({
+      ...secrets,
+      AWS_REGION: "a",
+      AWS_ENDPOINT_URL_S3: "http://127.0.0.1:1",
+      DKV_BACKUP_REGION: "b",
+      DKV_BACKUP_ENDPOINT: "http://127.0.0.1:2",
+      DKV_BACKUP_ACCESS_KEY_ID: "id",
+      DKV_BACKUP_SECRET_ACCESS_KEY: "secret"
+    })
+    assert.include(access, { region: "b", endpoint: "http://127.0.0.1:2" })
+    assert.deepStrictEqual(Redacted.value(access.credentials), { accessKeyId: "id", secretAccessKey: "secret" })
+  }))
+
+it.effect("a put has the MD5 of its body", () =>
+  Effect.gen(function*() {
+    const { bucket, requests } = yield* replying([200])
+    yield* bucket.create("a", bytesOf("a"))
+    assert.strictEqual(requests[0]!.headers["content-md5"], "DMF1ucDxtqgxw5niaXcmYQ==")
+  }))
+
+it.effect.each<readonly [Reply, boolean]>([
+  [[403, error("AccessDenied")], true],
+  [[404, error("NoSuchBucket")], true],
+  [[301, error("PermanentRedirect")], true],
+  [[501, error("NotImplemented")], true],
+  [[200, "<html></html>"], true],
+  [[400, error("RequestTimeout")], false],
+  [[429], false],
+  [[503, error("SlowDown")], false]
+])("a failure lasts unless it may pass by itself: %j", ([reply, isLasting]) =>
+  Effect.gen(function*() {
+    const { bucket } = yield* replying(reply)
+    assert.strictEqual((yield* Effect.flip(bucket.list(first))).isLasting, isLasting)
+  }))
+
+it.effect("an endpoint that has the name of the bucket is named, and gets no object", () =>
+  Effect.gen(function*() {
+    const { bucket, requests } = yield* replying([404, error("NoSuchKey")])
+    const { message } = yield* Effect.flip(Archive.checkServer(Archive.make(bucket)))
+    assert.include(message, "the endpoint already names a bucket")
+    assert.deepStrictEqual(requests.map(({ method }) => method), ["GET"])
   }))
 
 it("without an endpoint, a bucket is in Amazon S3", () => {
