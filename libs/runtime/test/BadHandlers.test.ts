@@ -34,20 +34,20 @@ test("a change in place reaches no other actor, and does not outlive a failed ha
     assert.deepStrictEqual([yield* good("c"), yield* good("d", "other")], [["a", "c"], ["d"]])
   }))
 
-test("a message outlasts an outage by default. Calls pass it, and other messages do not", () =>
+test("a message outlasts an outage by default. No message and no call passes it", () =>
   Effect.gen(function*() {
     let isDown = true
-    const { drained, good, logged, run, stuck } = yield* open(
+    const { good, logged, run, stuck } = yield* open(
       Effect.suspend(() => isDown ? Effect.die(new Error("no bank")) : Effect.void)
     )
     yield* run(
       Effect.all([List.send("one").Bad({ item: "a" }), List.send("one").Good({ item: "b" }), Effect.sleep(20_000)])
     )
     assert.deepInclude((yield* stuck("slow", 1))[0], { status: "retrying", reason: "no bank" })
-    yield* good("c")
+    const waiting = yield* Effect.forkChild(good("c"))
+    yield* Effect.sleep(1000)
     isDown = false
-    yield* drained
-    assert.deepStrictEqual(yield* run(List.state("one")), ["c", "a", "b"])
+    assert.deepStrictEqual(yield* Fiber.join(waiting), ["a", "b", "c"])
     assert.lengthOf(logged("has died"), 1)
   }))
 

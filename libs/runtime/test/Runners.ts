@@ -19,6 +19,8 @@ export interface Faulty {
   readonly around?: <A>(commit: Effect.Effect<A, ClientError>, transaction: object) => Effect.Effect<A, ClientError>
   /** Holds up each delivery of a watch. */
   readonly watchDelay?: Effect.Effect<void>
+  /** Holds up each read of a page. */
+  readonly pageDelay?: Effect.Effect<void>
   /** Holds up each single delete. */
   readonly deleteDelay?: Effect.Effect<void>
   /** Holds up each change of the runners and locks that it sees. */
@@ -49,7 +51,7 @@ export const make = Effect.gen(function*() {
       entities ?? Layer.empty,
       Layer.effectContext(Runtime.make(checked, faulty.transport?.(transport) ?? transport))
     )
-    const { around = (commit) => commit, deleteDelay, followDelay, followed, level, watchDelay } = faulty
+    const { around = (commit) => commit, deleteDelay, followDelay, followed, level, pageDelay, watchDelay } = faulty
     const context = yield* Layer.buildWithMemoMap(layer, yield* Layer.makeMemoMap, scope).pipe(
       Effect.provideService(Client.Client, {
         ...faulty.hasNoTunnels === true
@@ -58,6 +60,7 @@ export const make = Effect.gen(function*() {
         transact: (transaction, callOptions) =>
           around(connected.client.transact(transaction, callOptions), transaction),
         ...level && { status: Effect.map(connected.client.status, (status) => ({ ...status, level })) },
+        ...pageDelay && { page: (range) => Effect.andThen(pageDelay, connected.client.page(range)) },
         ...deleteDelay && { delete: (key) => Effect.andThen(deleteDelay, connected.client.delete(key)) },
         ...followDelay && {
           follow: (range) =>

@@ -1,5 +1,7 @@
 /** What the readers of an application get when it closes. */
+import { ClientError } from "@dkv/client"
 import { App } from "@dkv/runtime/internal"
+import * as Commits from "@dkv/shards/storage/Commits"
 import { Context, Effect, Layer } from "effect"
 import { WorkflowEngine } from "effect/workflow"
 import { mkdtempSync, rmSync } from "node:fs"
@@ -41,4 +43,20 @@ it("only a run that was interrupted is reported as that, and a closed client lea
   const engine = { ...Context.get(context, WorkflowEngine.WorkflowEngine), execute: () => Effect.interrupt }
   const closed = App.appOf(Context.add(context, WorkflowEngine.WorkflowEngine, engine))
   await expect(closed.execute(Flow, { id: "two" })).rejects.toThrow("the outcome is unknown")
+})
+
+it("a start whose member does not answer throws an ActorError", async () => {
+  const Flow = flowOf(async (run) => void await run.wait(Go))
+  let context!: Context.Context<Actors.Services>
+  const layer = Layer.effectDiscard(Effect.map(Effect.context<Actors.Services>(), (services) => context = services))
+  await open({ workflows: [Flow], layer })
+  const lost = Commits.persistenceError(new ClientError({ reason: "Unknown", message: "the connection has ended" }))
+  const engine = { ...Context.get(context, WorkflowEngine.WorkflowEngine), execute: () => Effect.die(lost) }
+  const app = App.appOf(Context.add(context, WorkflowEngine.WorkflowEngine, engine))
+  for (const way of ["start", "execute"] as const) {
+    await expect(app[way](Flow, { id: "one" })).rejects.toMatchObject({
+      name: "ActorError",
+      message: expect.stringMatching(/may or may not have taken effect.*the connection has ended/)
+    })
+  }
 })

@@ -32,7 +32,9 @@ import { resultKeysOf } from "./host/Job.ts"
 import * as KeyedResults from "./host/KeyedResults.ts"
 import { Actors, type Parts } from "./ActorsService.ts"
 import * as Changes from "@dkv/shards/storage/Changes"
-import type { Address, Entity } from "@dkv/shards/storage/Layout"
+import { type Address, type Entity, mailboxOf } from "@dkv/shards/storage/Layout"
+import * as Records from "@dkv/shards/storage/Records"
+import type { Store } from "@dkv/shards/storage/Store"
 import { repeaterOf, Within } from "@dkv/workflows/body/Task"
 import * as ActorSteps from "@dkv/workflows/steps/ActorSteps"
 import * as OriginalPayload from "@dkv/workflows/steps/OriginalPayload"
@@ -151,12 +153,19 @@ const callTraced = Effect.fnUntraced(function*(target: Target, payload: unknown,
     return yield* new ActorError({ message: `${titleOf(target, message)} was refused: ${answer.refused}` })
   }
   if ("lost" in answer) return yield* failure(target, new Error(answer.lost))
-  if ("defect" in answer) return yield* Effect.die(Codecs.decodeDefect(answer.defect))
+  if ("defect" in answer) {
+    const defect = Codecs.decodeDefect(answer.defect)
+    return yield* Effect.die(answer.isMistake === true ? asMistake(defect as Error) : defect)
+  }
   const conflict = conflictOf(target, message, answer)
   if (conflict !== undefined) return yield* new KeyIsUsed({ message: conflict })
   const value = yield* Effect.orDie(target.codecs[answer.isError === true ? "error" : "success"].decode(answer.output))
   return answer.isError === true ? yield* Effect.fail(value) : value
 })
+
+/** An error loses its class on the way. */
+const asMistake = ({ message, name, stack = "" }: Error): Mistake =>
+  Object.assign(name === "IdempotencyError" ? new IdempotencyError(message) : new Mistake(message), { stack })
 
 /** An answer without `of` is that of a call that has changed nothing. */
 const hasCommitted = (answer: Answer | Lost, { fingerprint }: Message): boolean | undefined =>
@@ -166,25 +175,31 @@ const choiceOf = ({ sender: { nextId } }: Parts, { onRetry }: CallOptions) => ({
 
 export const ownCall = "a handler calls its own actor, which handles one message at a time: use send, or a function"
 
-/** Waits until the last message of this process has left the inbox of the actor. Returns false at the timeout. */
-const afterSends = (
-  { sentTo, store: { client } }: Parts,
-  target: Target,
-  timeoutMillis: number
-): Effect.Effect<boolean, ActorError> => {
+/** Waits until the last message of this process has left the inbox of the actor, or that is paused. Returns false at the timeout. */
+const afterSends = (parts: Parts, target: Target, timeoutMillis: number): Effect.Effect<boolean, ActorError> => {
+  const { sentTo, store: { client } } = parts
   const name = nameOf(target)
   const last = sentTo.get(name)
   if (last === undefined) return Effect.succeed(true)
   return Stream.runDrain(Stream.takeUntil(client.follow({ key: last.key }), ({ size }) => size === 0)).pipe(
+    Effect.map(() => sentTo.get(name) === last && sentTo.delete(name)),
+    Effect.raceFirst(untilPaused(parts.store, mailboxOf(last.key), Limits.attemptPauseMillis)),
     untilAnswered,
-    Effect.mapBoth({
-      onSuccess: () => sentTo.get(name) === last && sentTo.delete(name),
-      onFailure: (cause) => failure(target, cause)
-    }),
+    Effect.mapError((cause) => failure(target, cause)),
     Effect.timeoutOption(timeoutMillis),
     Effect.map(Option.isSome)
   )
 }
+
+/** A message has usually left its inbox before the first look. */
+const untilPaused = (store: Store, mailbox: string, millis: number): Effect.Effect<void, ClientError> =>
+  Effect.flatMap(
+    Effect.delay(store.client.page({ prefix: mailbox, sortBy: "createRevision", limit: 1 }), millis),
+    ({ kvs: [first] }) =>
+      first !== undefined && Records.decodePending(first)?.paused !== undefined
+        ? Effect.void
+        : untilPaused(store, mailbox, Limits.tickMillis)
+  )
 
 /** Whether the actor has no message waiting, at this revision or a later one. It needs no leader if its member has that revision. */
 export const hasEmptyInbox = (

@@ -1,6 +1,6 @@
 /**
- * Gives an idempotency key to each call and send of code that dkv may run again: a step, the handler of a sent message, and that of a
- * call with a key. So a later attempt repeats nothing that an earlier one has committed.
+ * Gives an idempotency key to each call and send of code that dkv may run again: a step, or a handler. So a later attempt repeats
+ * nothing that an earlier one has committed.
  *
  * A request has two names at its actor:
  *

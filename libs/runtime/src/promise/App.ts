@@ -2,6 +2,7 @@
 // @effect-diagnostics newPromise:off
 import { Cause, ConfigProvider, Context, Deferred, Effect, Exit, Layer, Predicate, Record, Scope, Stream } from "effect"
 import type { Fiber, Schema } from "effect"
+import { ClusterError } from "effect/cluster"
 import type { Workflow } from "effect/workflow"
 import type * as Actor from "../actors/Actor.ts"
 import { ActorError } from "@dkv/shards/base/errors/ActorError"
@@ -10,6 +11,8 @@ import * as Interrupts from "@dkv/shards/base/errors/Interrupts"
 import { PayloadError } from "@dkv/shards/base/errors/PayloadError"
 import * as Stacks from "@dkv/shards/base/errors/Stacks"
 import * as OptionChecks from "@dkv/shards/base/OptionChecks"
+import { isFull } from "@dkv/shards/base/Retries"
+import { NoRoom } from "@dkv/shards/storage/space/Reserve"
 import * as RunAdmin from "../admin/runs/RunAdmin.ts"
 import type { Page, Paging } from "../admin/Pages.ts"
 import * as Exposing from "../http/Exposing.ts"
@@ -227,6 +230,18 @@ const errorOfInterrupt = (cause: Cause.Cause<unknown>): Error =>
       "continues. Repeat it with the same key when the application is back"
   })
 
+/** The engine of workflows reports a failure of the store as Effect's `PersistenceError`. */
+const errorOf = (error: unknown): unknown => {
+  if (!(error instanceof ClusterError.PersistenceError)) return error
+  const { cause, message } = error
+  return isFull(cause) || cause instanceof NoRoom
+    ? new ActorError({ message, reason: "Full", cause })
+    : new ActorError({
+      message: `the request may or may not have taken effect, so repeat it with the same key: ${message}`,
+      cause
+    })
+}
+
 const performerOf = (
   context: Context.Context<Services>,
   closed: Effect.Effect<void>,
@@ -253,7 +268,9 @@ const performerOf = (
         open.delete(fiber)
         if (Exit.isSuccess(exit)) resolve(exit.value)
         else if (closing.pollUnsafe() !== undefined || (isClosing() && Exit.hasInterrupts(exit))) fail(closedError())
-        else fail(Cause.hasInterruptsOnly(exit.cause) ? errorOfInterrupt(exit.cause) : Cause.squash(exit.cause))
+        else {
+          fail(Cause.hasInterruptsOnly(exit.cause) ? errorOfInterrupt(exit.cause) : errorOf(Cause.squash(exit.cause)))
+        }
       })
     })
   return perform

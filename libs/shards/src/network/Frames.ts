@@ -27,7 +27,8 @@ export type Body = readonly [
   group: string,
   shard: number,
   message: Message,
-  trace: Trace | null
+  trace: Trace | null,
+  callId: string
 ]
 
 export interface Calls {

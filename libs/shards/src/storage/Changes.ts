@@ -50,8 +50,7 @@ export interface Handler {
   readonly caller?: string | undefined
   /** When its timer or its delayed message was due. */
   readonly dueMillis?: number | undefined
-  /** A call without a key has none. */
-  readonly source?: (() => Source) | undefined
+  readonly source: () => Source
   /** An operator has retried its failed message. */
   readonly isRetried?: boolean | undefined
   /** Waits until the earlier handlers of the actor have committed. */

@@ -68,7 +68,7 @@ export interface Outgoing {
   readonly digest: string | undefined
 }
 
-/** A call is tried again like a step if its handler dies. Without a timeout of its own, it is also repeated until the actor answers. */
+/** A call is tried again like a step if its handler dies, or if it is refused, as at a paused inbox. Without a timeout of its own, it is also repeated until the actor answers. */
 export const call = <R>(
   body: Body,
   outgoing: Outgoing,
@@ -87,8 +87,9 @@ export const call = <R>(
         if (Cause.hasDies(cause)) {
           return Effect.succeed({ ...Task.failure(cause), hasNoEffect: !Schema.isSchemaError(Cause.squash(cause)) })
         }
-        const isUnanswered = !hasTimeout && Cause.squash(cause) instanceof ActorError
-        return isUnanswered
+        const error = Cause.squash(cause)
+        // A refusal has no cause.
+        return error instanceof ActorError && (!hasTimeout || error.cause === undefined)
           ? Effect.failCause(cause)
           : Effect.map(Exits.encode(schemas, exit), (json) => Task.result(json))
       }

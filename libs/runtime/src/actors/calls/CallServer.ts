@@ -46,12 +46,13 @@ export const make = (store: Store, host: Host, leaseMillis: number, heldBytesMax
       const bytes = Math.ceil(line.length / items.length) + Limits.messageOverheadBytes
       receipts.acknowledged = seen
       if (items.length === 0) outbox.flush()
-      for (const [number, deadline, , [entityType, entityId, group, id, message, trace]] of items) {
+      for (const [number, deadline, , [entityType, entityId, group, id, message, trace, callId]] of items) {
         if ([entityType, entityId, message.name, message.key ?? ""].some((text) => typeof text !== "string")) {
           throw new Error("a call is malformed")
         }
         const call: Call = {
           _tag: "Call",
+          id: callId,
           address: { shardId: { group, id }, entityType, entityId },
           trace: trace ?? undefined,
           message,

@@ -68,7 +68,7 @@ export class Channel<Call extends Outgoing> {
     if (!this.isOpen) return undefined
     if (this.silentTicks > 2) return `${runner} does not answer`
     return this.runnerTrouble === undefined
-      ? `it was sent to ${runner}, where its handler or an earlier one of the actor has not ended`
+      ? `it was sent to ${runner}, where its handler or an earlier message has not ended: see dkvctl actors slow`
       : `${runner} cannot commit: ${this.runnerTrouble}`
   }
 

@@ -5,6 +5,7 @@ import type { Scope } from "effect"
 import type { Socket } from "effect/socket"
 import type { Answer, Message, Trace } from "@dkv/shards/storage/encoding/Message"
 import * as Limits from "@dkv/shards/base/Limits"
+import { Mistake } from "@dkv/shards/base/errors/Mistake"
 import type { Body } from "@dkv/shards/network/Frames"
 import { repeatMillis } from "@dkv/shards/base/Retries"
 import type { Owner } from "@dkv/shards/placement/ShardOwners"
@@ -54,7 +55,7 @@ const doubtfulMax = 16
 const weightOf = ({ cutAt }: Call): number => [0, 0, 1][cutAt?.size ?? 0] ?? doubtfulMax
 
 export const make = Effect.fnUntraced(function*(
-  { owners, store }: Sender,
+  { nextId, owners, store }: Sender,
   connect: (address: string) => Effect.Effect<Socket.Socket>
 ): Effect.fn.Return<Router, never, Scope.Scope> {
   const [now, random] = [yield* Monotonic.reader, yield* Random.Random]
@@ -75,6 +76,8 @@ export const make = Effect.fnUntraced(function*(
   const moved = new Signal()
   let earliest = Infinity
   let doubtful = 0
+  const routerId = nextId()
+  let callCount = 0
 
   const lookAt = (time: number): void => {
     if (time >= earliest) return
@@ -182,13 +185,14 @@ export const make = Effect.fnUntraced(function*(
   const send = (request: Request, isOffer: boolean): Effect.Effect<Answer | Lost> =>
     Effect.callback((resume) => {
       const { address: { entityId, entityType, shardId }, deadline, message, trace = null } = request
-      const body = JSON.stringify([entityType, entityId, shardId.group, shardId.id, message, trace] satisfies Body)
+      const id = `${routerId}.${callCount++}`
+      const body = JSON.stringify([entityType, entityId, shardId.group, shardId.id, message, trace, id] satisfies Body)
       if (isClosed) return resume(Effect.succeed(stopped))
       if (isOffer && Buffer.byteLength(body) > Limits.youngBytesMax) return resume(Effect.succeed(notSent))
       if (body.length > Limits.callBytesMax) {
         return resume(
           Effect.die(
-            new Error(
+            new Mistake(
               `the call has ${body.length} bytes, and the limit is ${Limits.callBytesMax}: store the data elsewhere`
             )
           )

@@ -13,13 +13,11 @@ import type { InboxEntry, Mailboxes } from "@dkv/shards/delivery/inbox/Mailboxes
 import * as Limits from "@dkv/shards/base/Limits"
 import { isFull, isOutage, repeatPause } from "@dkv/shards/base/Retries"
 import type { HeldLock } from "@dkv/shards/placement/ShardLocks"
-import * as Reserve from "@dkv/shards/storage/space/Reserve"
 import type { Sender } from "@dkv/shards/delivery/outbox/Sender"
 import type { Commits, Failure } from "@dkv/shards/storage/Commits"
 import type { Address } from "@dkv/shards/storage/Layout"
 import * as Warnings from "@dkv/shards/base/Warnings"
 import * as Defects from "./Defects.ts"
-import { listIsFull } from "./FailedMessages.ts"
 import * as PausedInboxes from "./PausedInboxes.ts"
 import type { GroupCommit, Verdict } from "@dkv/shards/storage/GroupCommit"
 import { type Behaviour, Instance } from "./Instance.ts"
@@ -119,10 +117,10 @@ export class Activation implements Owner {
     }
     if (jobs.head === undefined && jobs.mailbox?.isParked === true) shared.mailboxes.unpark(jobs.mailbox)
     if (shard.state === "lost") return jobs.putOffCalls(moved)
-    if (
-      jobs.hold !== undefined && jobs.head?.stall?.status === "blocked" &&
-      jobs.head.stall.reason !== Reserve.refusal && jobs.head.stall.reason !== listIsFull
-    ) {
+    if (jobs.hold !== undefined && jobs.calls.length > 0 && jobs.head && PausedInboxes.isPaused(jobs.head)) {
+      return PausedInboxes.refuse(shared, jobs.head, jobs.calls.splice(0))
+    }
+    if (jobs.hold !== undefined && jobs.head?.stall?.status === "blocked") {
       return jobs.putOffCalls(`the earlier message ${jobs.head.message.name} is blocked: ${jobs.head.stall.reason}`)
     }
     if (this.running !== undefined || this.waits > 0 || shard.state !== "open") return

@@ -300,9 +300,16 @@ export const make = Effect.fnUntraced(function*(
   const call: Host["call"] = (call) => {
     if (call.message.name === Format.directStart && Format.isPart(call.address)) return startDirectly(call)
     const shard = shards.get(shardOf(call.address))
-    if (shard === undefined) return putOff(call, moved)
-    const { jobs } = residents.use(shard, call.address)
-    if (jobs.calls.length < limitOf(config.entityMailboxCapacity)) jobs.add(call)
+    const feed = shard && inbox.feedOf(shard.lock.shard)
+    if (shard === undefined || feed === undefined) return putOff(call, moved)
+    const activation = residents.use(shard, call.address)
+    const { address, instance, jobs } = activation
+    // An actor that has not run here yet may have a message that its last owner has retried or paused.
+    if (instance === undefined && jobs.mailbox === undefined && takes(address.entityType) && !Format.isPart(address)) {
+      const mailbox = feed.find(sender.store.layout.mailbox(address))
+      if (mailbox !== undefined) residents.attach(activation, mailbox)
+    }
+    if (jobs.calls.length < limitOf(config.entityMailboxCapacity)) jobs.add(call, shard.lock.revision)
     else putOff(call, `${jobs.calls.length} other calls wait for the actor`)
   }
 

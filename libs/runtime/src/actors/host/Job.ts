@@ -9,6 +9,8 @@ export type Job = Call | Sent
 
 export interface Call {
   readonly _tag: "Call"
+  /** It stays the same when its caller sends it again. */
+  readonly id: string
   readonly address: Address
   readonly message: Message
   readonly trace: Trace | undefined

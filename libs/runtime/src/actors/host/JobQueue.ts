@@ -1,6 +1,6 @@
 /**
  * The jobs of one actor that have not started, in the order of their arrival. Its first message can be _held_: no other message passes
- * it, but calls do.
+ * it, and no call.
  */
 import type { Fiber } from "effect"
 import * as Message from "@dkv/shards/storage/encoding/Message"
@@ -15,8 +15,9 @@ export class JobQueue {
   /** The first message is held until this fiber ends. */
   hold: Fiber.Fiber<unknown> | undefined
 
-  add(call: Call): void {
-    call.after = this.mailbox?.newest ?? 0
+  /** @param lockRevision An earlier owner may have tried the messages before it, which need not be in memory yet. */
+  add(call: Call, lockRevision: number): void {
+    call.after = Math.max(this.mailbox?.newest ?? 0, lockRevision)
     this.calls.push(call)
   }
 
@@ -24,7 +25,8 @@ export class JobQueue {
   peek(now: number, isSuspect: (entry: InboxEntry) => boolean): Job | undefined {
     while (this.calls.length > 0 && isOver(this.calls[0]!, now)) putOff(this.calls.shift()!, tooLate)
     const [call] = this.calls
-    if (this.hold !== undefined || this.mailbox === undefined) return call
+    if (this.mailbox === undefined) return call
+    if (this.hold !== undefined) return undefined
     const head = this.head ??= firstOf(this.mailbox, isSuspect)
     return call !== undefined && call.after < (head?.entry.created ?? this.mailbox.behindFrom ?? Infinity) ? call : head
   }

@@ -67,6 +67,7 @@ export const sourceOf = (layout: Layout, address: Address, job: Job): Source => 
   const request = job._tag === "Sent" ? Records.nameOf(job.entry.record) : undefined
   const own = request &&
     [layout.pending(request), layout.request(request)].map((one) => one.slice(layout.prefix.length))
-  const id = JSON.stringify([address.entityType, address.entityId, name, key ?? [request!.requestId]])
+  const ownId = job._tag === "Call" ? job.id : request!.requestId
+  const id = JSON.stringify([address.entityType, address.entityId, name, key ?? [ownId]])
   return { id, step, heldBy: own ?? heldBy }
 }

@@ -1,6 +1,6 @@
 /**
- * A sent message whose attempts are used up _pauses_ its inbox, so that no later message overtakes it. The pause is a field of the
- * stored message. So it outlasts the runner, and an operator ends it by a write (`admin/PausedMessages.ts`).
+ * A sent message whose attempts are used up _pauses_ its inbox, so that no later message or call overtakes it. The pause is a field of
+ * the stored message. So it outlasts the runner, and an operator ends it by a write (`admin/PausedMessages.ts`).
  */
 import type { Sender } from "@dkv/shards/delivery/outbox/Sender"
 import * as MessageTroubles from "./MessageTroubles.ts"
@@ -14,12 +14,14 @@ import type { Commits } from "@dkv/shards/storage/Commits"
 import { repeats } from "@dkv/shards/storage/encoding/Message"
 import * as Records from "@dkv/shards/storage/Records"
 import type { Behaviour } from "./Instance.ts"
-import type { Sent } from "./Job.ts"
+import { type Call, putOff, type Sent } from "./Job.ts"
+import type { Load } from "./ReadBatches.ts"
 
 export interface Surroundings {
   readonly commits: Commits
   readonly sender: Sender
   readonly mailboxes: Mailboxes
+  readonly load: Load
   readonly now: () => number
 }
 
@@ -68,6 +70,20 @@ export const wait = ({ now }: Surroundings, job: Sent): Effect.Effect<never> => 
   if (job.stall?.status !== "paused") job.stall = { status: "paused", reason, since: now() }
   job.isSuspect = false
   return Effect.never
+}
+
+/** Refuses calls after a read, because the watch may not have shown a retry yet. Callers may be browsers, so they do not get the reason. */
+export const refuse = ({ load }: Surroundings, { entry, message }: Sent, calls: ReadonlyArray<Call>): void => {
+  const { key, modified, record: { envelope: { requestId } } } = entry
+  const refused =
+    `its inbox is paused, because the earlier message ${message.name} has failed. The call has had no effect. ` +
+    `See dkvctl actors blocked, and retry or discard the message ${requestId}`
+  load([key], (found) => {
+    for (const call of calls) {
+      if (found.get(key)?.modRevision === modified) call.answer(JSON.stringify({ refused }))
+      else putOff(call, "its inbox was paused")
+    }
+  })
 }
 
 export const remedyOf = (requestId: string): string =>

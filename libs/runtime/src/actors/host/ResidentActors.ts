@@ -75,7 +75,9 @@ export class ResidentActors {
   step(activation: Activation, now: number): void {
     const { jobs, shard } = activation
     if (
-      activation.handled >= Limits.shiftMax && !this.hasPlace && jobs.mailbox !== undefined && jobs.hold === undefined
+      activation.handled >= Limits.shiftMax && !this.hasPlace && jobs.mailbox !== undefined &&
+      jobs.hold === undefined &&
+      jobs.head?.stall === undefined
     ) {
       if (!activation.isBusy) this.detach(activation)
       else if (activation.running === undefined) return

@@ -5,7 +5,7 @@ import { ActorError } from "@dkv/shards/base/errors/ActorError"
 import { IdempotencyError } from "@dkv/shards/base/errors/IdempotencyError"
 import { Blocked } from "@dkv/shards/storage/encoding/Blocked"
 import * as Codecs from "@dkv/shards/storage/encoding/Codecs"
-import { conflictOf, type Outcome, titleOf } from "@dkv/shards/storage/encoding/Message"
+import { conflictOf, type Final, type Outcome, titleOf } from "@dkv/shards/storage/encoding/Message"
 import * as Limits from "@dkv/shards/base/Limits"
 import * as FinalReplies from "../../retention/FinalReplies.ts"
 import * as Reserve from "@dkv/shards/storage/space/Reserve"
@@ -13,7 +13,7 @@ import * as ClearedTimers from "@dkv/shards/delivery/outbox/ClearedTimers"
 import * as NamedTimers from "@dkv/shards/delivery/outbox/NamedTimers"
 import type { Sender } from "@dkv/shards/delivery/outbox/Sender"
 import * as Changes from "@dkv/shards/storage/Changes"
-import { replyTooLarge } from "@dkv/shards/storage/Commits"
+import { Mistake } from "@dkv/shards/base/errors/Mistake"
 import * as Records from "@dkv/shards/storage/Records"
 import type { Instance } from "./Instance.ts"
 import { type Call, type Job, resultKeysOf, resultNameOf, type Sent } from "./Job.ts"
@@ -56,8 +56,10 @@ export const run = (setting: Setting, job: Job): Effect.Effect<Turn, Blocked> =>
 }
 
 /** It writes nothing, but waits for the commit: the defect may depend on a state that is not current. */
-export const ofDefect = (job: Call, defect: unknown): Turn =>
-  turnOf(job, new Changes.Changes(), JSON.stringify({ defect: Codecs.encodeDefectWithStack(defect) }))
+export const ofDefect = (job: Call, defect: unknown): Turn => {
+  const answer: Final = { defect: Codecs.encodeDefectWithStack(defect), isMistake: defect instanceof Mistake }
+  return turnOf(job, new Changes.Changes(), JSON.stringify(answer))
+}
 
 const collect = Effect.fnUntraced(function*(setting: Setting, job: Job): Effect.fn.Return<Turn, Blocked> {
   const { instance: { address }, sender, settled } = setting
@@ -65,9 +67,7 @@ const collect = Effect.fnUntraced(function*(setting: Setting, job: Job): Effect.
     address,
     caller: job.message.caller,
     dueMillis: job._tag === "Sent" ? job.entry.record.deliverAt : undefined,
-    source: job._tag === "Call" && job.message.key === undefined
-      ? undefined
-      : () => KeyedResults.sourceOf(sender.store.layout, address, job),
+    source: () => KeyedResults.sourceOf(sender.store.layout, address, job),
     isRetried: job.message.hasFailed,
     settled,
     usesOtherKeys: false,
@@ -100,16 +100,21 @@ const collect = Effect.fnUntraced(function*(setting: Setting, job: Job): Effect.
   } else if (result !== undefined) return end(result)
 
   const { error, keep, outcome } = yield* handle(setting, job, changes)
-  const { alias, fingerprint, key, name } = job.message
-  const isUnchanged = alias !== undefined && job._tag === "Call" && !changes.hasWrites &&
+  const { alias, fingerprint, isAwaited, key, name, step } = job.message
+  const isUnchanged = key !== undefined && job._tag === "Call" && !changes.hasWrites &&
     !DerivedKeys.hasCommitted(changes.handler!)
-  const hasResult = key !== undefined && !isUnchanged
+  const isKept = key !== undefined && !(isUnchanged && alias !== undefined)
   const answer = JSON.stringify(
-    !hasResult || fingerprint === undefined ? outcome : { ...outcome, of: { name, fingerprint } }
+    !isKept || fingerprint === undefined ? outcome : { ...outcome, of: { name, fingerprint } }
   )
-  const isStored = changes.hasWrites || hasResult || job._tag === "Sent"
   const bytes = Buffer.byteLength(answer)
-  if (bytes > (isStored ? Limits.recordBytesMax : Limits.callBytesMax)) return yield* Effect.die(replyTooLarge(bytes))
+  // A call of a run that only reads may run again, and the journal has room for its large reply.
+  const hasResult = isKept && !(isUnchanged && step !== undefined && bytes > Limits.recordBytesMax)
+  const isStored = hasResult || (job._tag === "Call" ? changes.hasWrites : isAwaited === true)
+  const bytesMax = isStored ? Limits.recordBytesMax : Limits.callBytesMax
+  if (bytes > bytesMax) {
+    return yield* Effect.die(new Mistake(`the reply has ${bytes} bytes, and the limit is ${bytesMax}: return less`))
+  }
   if (hasResult) yield* KeyedResults.write(sender, changes, job, found, answer)
   if (job._tag === "Sent" && outcome.isError === true && job.message.isAwaited !== true) {
     const line = `${titleOf(address, job.message)} has failed, and is set aside:`
@@ -117,7 +122,7 @@ const collect = Effect.fnUntraced(function*(setting: Setting, job: Job): Effect.
   }
   const turn = end(answer, keep)
   const excess = Changes.excessOf({ parts: turn.parts - partsOfGroupCommit + 1, bytes: turn.bytes })
-  if (excess !== undefined) return yield* Effect.die(new Error(excess))
+  if (excess !== undefined) return yield* Effect.die(new Mistake(excess))
   if (!changes.handler!.hasSent || isUndo(job) || (yield* hasSpace(setting, turn))) return turn
   return job._tag === "Sent"
     ? yield* new Blocked({ message: Reserve.refusal })

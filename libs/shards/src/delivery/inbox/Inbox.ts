@@ -21,6 +21,8 @@ export interface Inbox {
   readonly mailboxes: Mailboxes
   /** Feeds the mailboxes of a shard while its lock is held. */
   readonly open: (lock: HeldLock) => Effect.Effect<void>
+  /** Undefined unless the shard is open. */
+  readonly feedOf: (shard: string) => Pick<InboxWatch, "find"> | undefined
   /** Raised when there is something to claim. */
   readonly arrived: Signal
   readonly claims: Pick<MessageStorage.Encoded, Claims>
@@ -160,6 +162,7 @@ export const make = Effect.fnUntraced(function*(
   return {
     mailboxes,
     open,
+    feedOf: (shard) => feeds.get(shard),
     arrived,
     claims,
     hasWaitingRuns: (shard) => feeds.get(shard)?.hasWaitingRuns ?? true,

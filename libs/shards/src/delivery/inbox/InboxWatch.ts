@@ -70,6 +70,12 @@ export class InboxWatch implements Shard {
       this.all.waitingIn(Layout.laneOf(mailbox)) < Limits.queuedMax
   }
 
+  /** The mailbox of an entity, unless that has no message. If a scan could still find some, it gets one that reads them. */
+  find(prefix: string): Mailbox | undefined {
+    if (!this.mailboxes.has(prefix) && !this.mayOpen(prefix)) this.all.setBehind(this.all.open(this, prefix), 0)
+    return this.mailboxes.get(prefix)
+  }
+
   addStart(record: Records.Request, revision: number, size: number): boolean {
     const key = this.store.layout.pending(record.envelope)
     if (!this.mailboxes.has(Layout.mailboxOf(key)) && !this.mayOpen(Layout.mailboxOf(key))) return false
@@ -199,6 +205,7 @@ export class InboxWatch implements Shard {
       return false
     }
     if (mailbox.entries.has(key)) return true
+    mailbox.newest = Math.max(mailbox.newest, createRevision)
     if (mailbox.behindFrom === undefined && this.all.capacityOf(mailbox) <= 0) {
       this.all.setBehind(mailbox, createRevision)
     }

@@ -43,7 +43,7 @@ export interface Mailbox {
   readonly entries: Map<string, InboxEntry>
   /** The messages from this create revision on may be only in the store. */
   behindFrom: number | undefined
-  /** The highest create revision that it has had. */
+  /** The highest create revision that it has had, or that the watch has shown for it. */
   newest: number
   /** An actor claims all its messages, and is called after each change. */
   reader: (() => void) | undefined

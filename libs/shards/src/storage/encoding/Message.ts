@@ -63,7 +63,8 @@ export interface Outcome {
   readonly markedBy?: string
 }
 
-export type Final = Outcome | { readonly defect: unknown }
+/** After a defect with `isMistake`, a repeat would get the same one. */
+export type Final = Outcome | { readonly defect: unknown; readonly isMistake?: boolean }
 
 /** `wait` and `refused` have the reason why a call has not taken effect. After `wait`, its caller repeats it. */
 export type Answer = Final | { readonly wait: string } | { readonly refused: string }
