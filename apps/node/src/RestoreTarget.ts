@@ -26,7 +26,7 @@ export const of = ({ to, toRevision }: Flags, now: number): Result.Result<Target
     : Result.fail(`--to-revision "${toRevision}" is no revision: write a whole number from 1 up`)
 }
 
-const moment = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(Z|UTC|[+-]\d\d:?\d\d)?$/i
+const moment = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(Z|UTC|[+-]\d\d(?::?\d\d)?)?$/i
 
 const timeOf = (text: string, now: number): Result.Result<number, string> => {
   const wrong = (why: string) => Result.fail(`--to "${text}" ${why}`)
@@ -37,7 +37,9 @@ const timeOf = (text: string, now: number): Result.Result<number, string> => {
     return wrong(`is no time: write a day with its time and zone, such as ${isoOf(now)}, or an age, such as 10m`)
   }
   if (zone === undefined) return wrong("has no time zone: add Z for UTC, or an offset such as +01:00")
-  const at = millisOf(`${day}T${time}${zone.replace(/UTC|Z/i, "Z").replace(/(\d\d)(\d\d)/, "$1:$2")}`)
+  // PostgreSQL leaves out the minutes of an offset, as in +00.
+  const offset = /UTC|Z/i.test(zone) ? "Z" : `${zone.slice(0, 3)}:${zone.length > 3 ? zone.slice(-2) : "00"}`
+  const at = millisOf(`${day}T${time}${offset}`)
   const midnight = millisOf(`${day}T00:00Z`)
   // The 30th of February would become a day in March.
   if (at === undefined || midnight === undefined || !isoOf(midnight).startsWith(day)) return wrong("does not exist")

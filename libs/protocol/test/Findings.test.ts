@@ -248,6 +248,12 @@ describe("what members report of themselves", () => {
       /15 s behind.* fails: no answer/
     ],
     [
+      "BackupBaseFailing a",
+      { continuousBackup: { url: "s3://b", lagMillis: 0 } },
+      { continuousBackup: { url: "s3://b", lagMillis: 0, baseFailure: "too large" } },
+      /gets no new base.*too large/
+    ],
+    [
       "BackupFailing a",
       { backups: { intervalMillis: day, failures: 0 } },
       { backups: { intervalMillis: day, failures: 3, ageMillis: day } },

@@ -15,7 +15,12 @@ export interface Vitals {
   >
   readonly backups?: { readonly intervalMillis: number; readonly failures: number; readonly ageMillis?: number }
   /** Only the leader has a lag. `failure` is that of its last attempt. */
-  readonly continuousBackup?: { readonly url: string; readonly lagMillis?: number; readonly failure?: string }
+  readonly continuousBackup?: {
+    readonly url: string
+    readonly lagMillis?: number
+    readonly failure?: string
+    readonly baseFailure?: string
+  }
 }
 
 /** Gets the time since the epoch. It must be quick, and must not throw. */

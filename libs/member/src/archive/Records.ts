@@ -68,7 +68,9 @@ const Head = Schema.Struct({
   /** All bases that are kept, the oldest first. */
   bases: Schema.optionalKey(Schema.Array(Base)),
   /** With this record, a restored cluster takes the bucket over. */
-  isRestored: Schema.optionalKey(Schema.Boolean)
+  isRestored: Schema.optionalKey(Schema.Boolean),
+  /** Its writer was the only member, and has stopped in order after this record. */
+  hasStopped: Schema.optionalKey(Schema.Boolean)
 })
 export type Head = typeof Head.Type
 

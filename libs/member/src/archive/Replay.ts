@@ -66,11 +66,18 @@ export const run = Effect.fnUntraced(function*(
   return { history: end.head.history, folder: base.folder, spans, index, term, revision, at: replay.writtenAt }
 })
 
-/** The end of the history. Fails if that does not reach back to the target. */
+/** The end of the history. Fails if that does not reach the target. */
 export const endFor = Effect.fnUntraced(
   function*(archive: Archive, target: Target): Effect.fn.Return<Records.End, Failure> {
     const end = yield* Bases.patiently(Records.end(archive))
     if (end === undefined) return yield* new ArchiveError({ message: `${archive.bucket.url} has no backup` })
+    if (end.damage === undefined && (target.at ?? -Infinity) > end.head.at) {
+      return yield* new ArchiveError({
+        message:
+          `${archive.bucket.url} ends at ${isoOf(end.head.at)}, before that time, so it may lack later writes. ` +
+          "To restore all that it has, leave --to out"
+      })
+    }
     return yield* Effect.as(basesFor(archive, end, target), end)
   }
 )

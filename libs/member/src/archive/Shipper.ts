@@ -4,17 +4,20 @@
  */
 import { Periodic } from "@dkv/base"
 import type { MemberStopped } from "@dkv/raft"
-import { Clock, Effect, Exit, Option, Scope } from "effect"
+import { Clock, Effect, Exit, Option, Schedule, Scope } from "effect"
 import * as MemberId from "../identity/MemberId.ts"
+import type { MemberIdentity } from "../identity/MemberIdentity.ts"
 import * as Archive from "./Archive.ts"
 import * as Lag from "./Lag.ts"
 import * as Limits from "./Limits.ts"
 import { Marks } from "./Marks.ts"
 import * as Records from "./Records.ts"
 import * as Verdict from "./Verdict.ts"
-import { type Failure, type Member as Writing, Writer } from "./Writer.ts"
+import { type Failure, type Member as Writing, type Progress, Writer } from "./Writer.ts"
 
 export type Member = Omit<Writing, "marks">
+
+type Round = Progress | "following"
 
 /** Mutable. It exists before raft starts, which asks for its pin. */
 export class Shipper {
@@ -32,22 +35,23 @@ export class Shipper {
     this.isReleased ? Infinity : this.writer?.own.pinnedIndex ?? this.shippedIndex ?? 0
 
   /** Fails if the member has to stop. When it is interrupted, a leader uploads its last entries. */
-  run(member: Member): Effect.Effect<never, MemberStopped> {
+  run(member: Member, identity: MemberIdentity): Effect.Effect<never, MemberStopped> {
     return Effect.scoped(Effect.gen({ self: this }, function*() {
-      const lag = yield* Lag.make(member.archive.bucket.url)
+      const lag = yield* Lag.make(member.archive.bucket.url, identity, () => this.writer?.own.baseFailure)
       yield* Effect.addFinalizer(() => Effect.gen(() => this.stopWriting()))
       yield* Effect.addFinalizer((exit) =>
-        Exit.hasInterrupts(exit) ? Effect.gen(() => this.finish(member)) : Effect.void
+        Exit.hasInterrupts(exit) ? Effect.gen(() => this.finish(member, lag)) : Effect.void
       )
       yield* Effect.forkScoped(
         Effect.forever(Effect.andThen(Effect.gen(() => this.watchLog(member)), Periodic.pause(Limits.roundMillis)))
       )
       for (let failures = 0;;) {
         const begun = yield* Clock.currentTimeMillis
-        const round = yield* Effect.result(Effect.gen(() => this.round(member)))
+        const round = yield* Effect.result(Effect.gen(() => this.round(member, lag, false)))
         if (round._tag === "Failure" && round.failure._tag === "MemberStopped") return yield* round.failure
         failures = round._tag === "Success" ? 0 : failures + 1
-        yield* round._tag === "Success" ? lag.onRound(round.success, begun) : lag.onFailure(round.failure.message)
+        if (round._tag === "Success" && round.success === "current") lag.onShipped(begun)
+        yield* lag.onRound(round._tag === "Failure" ? round.failure.message : undefined)
         if (round._tag === "Success" && round.success === "more") continue
         yield* Periodic.pause(Math.min(Limits.roundMillis * 2 ** Math.max(failures - 1, 0), Limits.retryMillisMax))
       }
@@ -63,17 +67,18 @@ export class Shipper {
     this.isReleased = pinned < previousIndex || (yield* log.sizeBytes) > Limits.logBytesMax
   }
 
-  private *round(member: Member): Effect.fn.Return<Lag.Round, Failure> {
+  private *round(member: Member, lag: Lag.Lag, isLast: boolean): Effect.fn.Return<Round, Failure> {
     const { role, term } = yield* member.node.status
+    lag.onRole(role === "Leader")
     if (role !== "Leader" || this.writer?.own.term !== term) yield* this.stopWriting()
-    if (role !== "Leader") return yield* this.follow(member)
+    if (role !== "Leader") return yield* this.follow(member, lag)
     if (!this.hasCheckedServer) yield* Archive.checkServer(member.archive)
     this.hasCheckedServer = true
     if (this.writer === undefined) {
       const scope = Scope.makeUnsafe()
       this.writer = { scope, own: new Writer({ ...member, marks: this.marks }, term, yield* MemberId.make, scope) }
     }
-    const progress = yield* Effect.result(this.writer.own.round())
+    const progress = yield* Effect.result(this.writer.own.round(isLast))
     if (progress._tag === "Success") return progress.success
     const now = yield* member.node.status
     // The failure may only show that it was deposed.
@@ -82,16 +87,18 @@ export class Shipper {
   }
 
   /** The leader reports a bucket that fails. Meanwhile this member keeps its entries. */
-  private *follow(member: Member): Effect.fn.Return<Lag.Round> {
+  private *follow(member: Member, lag: Lag.Lag): Effect.fn.Return<Round> {
     const now = yield* Clock.currentTimeMillis
-    if (this.marks.lastForRecord === undefined || Math.abs(now - this.followedAt) < Limits.heartbeatMillis) {
-      return "following"
-    }
+    if (Math.abs(now - this.followedAt) < Limits.heartbeatMillis) return "following"
     this.followedAt = now
+    const { lastIndex } = yield* member.node.status
     // A request that hangs must not hold up a new leader.
     const found = yield* Effect.option(Effect.timeout(Records.end(member.archive), Limits.startMillis))
     const end = Option.getOrUndefined(found)
-    if (end !== undefined && Verdict.ofCluster("", end, member)._tag === "Own") this.shippedIndex = end.head.last.index
+    if (end === undefined || Verdict.ofCluster("", end, member)._tag !== "Own") return "following"
+    this.shippedIndex = end.head.last.index
+    const shippedAt = this.shippedIndex >= lastIndex ? now : end.head.marks.at(-1)?.[0]
+    if (shippedAt !== undefined) lag.onShipped(shippedAt)
     return "following"
   }
 
@@ -103,10 +110,13 @@ export class Shipper {
     yield* Scope.close(writer.scope, Exit.void)
   }
 
-  private *finish({ node }: Member): Effect.fn.Return<void> {
-    const writer = this.writer?.own
-    if (writer === undefined || (yield* node.status).role !== "Leader") return
-    yield* Effect.repeat(Effect.suspend(() => writer.round()), { while: (progress) => progress === "more" }).pipe(
+  /** Only the one member of a cluster can tell that no other goes on. */
+  private *finish(member: Member, lag: Lag.Lag): Effect.fn.Return<void> {
+    const { configuration, role } = yield* member.node.status
+    if (role !== "Leader") return
+    yield* Effect.gen(() => this.round(member, lag, configuration.members.length === 1)).pipe(
+      Effect.repeat({ while: (round) => round === "more" }),
+      Effect.repeat({ while: (round) => round === "waiting", schedule: Schedule.spaced(Limits.roundMillis / 10) }),
       Effect.interruptible,
       Effect.timeout(Limits.stopMillis),
       Effect.catch(({ message }) => Effect.logWarning(`the backup may lack the last writes of this member: ${message}`))

@@ -80,11 +80,13 @@ const afterSilence = (url: string, end: End): Verdict => {
 }
 
 /** Undefined once the last writer counts as gone. */
-export const whyNotSilent = (url: string, { ageMillis, head }: End): string | undefined =>
-  ageMillis >= Limits.silenceMillis
+export const whyNotSilent = (url: string, { ageMillis, damage, head }: End): string | undefined =>
+  ageMillis >= Limits.silenceMillis || (head.hasStopped === true && damage === undefined)
     ? undefined
     : `${head.member} of cluster ${head.cluster} has just written to ${url}, so it may still run. ` +
-      `This member takes over when that one has been silent for ${Limits.silenceMillis / 1000} s. ` +
+      `This member takes over when that one has stopped in order, or has been silent for ${
+        Limits.silenceMillis / 1000
+      } s. ` +
       "If it is not meant to replace it, start it without the variables DKV_BACKUP_*"
 
 const replaced = (url: string, by: string): Verdict => ({

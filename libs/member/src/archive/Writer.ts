@@ -50,6 +50,8 @@ export type Progress = "current" | "more" | "waiting"
 /** Mutable. */
 export class Writer {
   readonly term: number
+  /** Why its last base has failed, while the entries go on without one. */
+  baseFailure: string | undefined
   private readonly member: Member
   private readonly id: string
   private readonly scope: Scope.Scope
@@ -80,14 +82,15 @@ export class Writer {
     return this.isCutOff ? this.upload?.position.index : this.end!.head.last.index
   }
 
-  round(): Effect.Effect<Progress, Failure> {
-    return Effect.gen(() => this.advance()).pipe(
+  /** With `isLast`, the record that makes the bucket current also says that the cluster has stopped. */
+  round(isLast: boolean): Effect.Effect<Progress, Failure> {
+    return Effect.gen(() => this.advance(isLast)).pipe(
       Effect.onError(() => Effect.sync(() => this.checkedAt = -Infinity)),
       Effect.map((progress) => progress === "current" && this.damage !== undefined ? "waiting" : progress)
     )
   }
 
-  private *advance(): Effect.fn.Return<Progress, Failure> {
+  private *advance(isLast: boolean): Effect.fn.Return<Progress, Failure> {
     const { archive, cluster, marks, node, reader } = this.member
     if (Math.abs((yield* Clock.currentTimeMillis) - this.checkedAt) >= Limits.checkMillis) yield* this.findEnd()
     const { appliedIndex, level = 1, previousIndex } = yield* node.status
@@ -98,8 +101,9 @@ export class Writer {
     if (!this.isCutOff) yield* this.auditIfDue(this.end!, at)
     const base = yield* Effect.catchIf(Effect.gen(() => this.nextBase(at)), () => !this.isCutOff, (error) => {
       this.baseFailedAt = at
+      this.baseFailure = error.message
       const text = `a new base for ${archive.bucket.url} has failed, and is tried again in a minute: ${error.message}`
-      return Effect.as(Effect.logWarning(text), undefined)
+      return Effect.as(Effect.logError(text), undefined)
     })
     const { end, isCutOff, upload } = this
     const cutOffAt = isCutOff && base !== undefined ? upload!.position : undefined
@@ -110,7 +114,8 @@ export class Writer {
     const last = cutOffAt ??
       (entries.length > 0 ? Records.positionOf(entries.at(-1)!) : end?.head.last ?? { index: 0, term: 0 })
     const progress = isCutOff && base === undefined ? "waiting" : last.index < appliedIndex ? "more" : "current"
-    const isDue = end === undefined || end.head.writer !== this.id ||
+    const hasStopped = isLast && progress === "current" && this.damage === undefined
+    const isDue = hasStopped || end === undefined || end.head.writer !== this.id ||
       Math.abs(at - end.head.at) >= Limits.heartbeatMillis
     if (!isDue && base === undefined && progress !== "more" && entries.every(isTick)) return progress
     const number = (end?.number ?? 0) + 1
@@ -133,7 +138,8 @@ export class Writer {
       marks: entries.length > 0 ? marks.upTo(last.index) : [],
       weight: bases === undefined ? end!.head.weight + weight : weight,
       catalogue: bases === undefined ? end!.head.catalogue : number,
-      ...bases && { bases }
+      ...bases && { bases },
+      ...hasStopped && { hasStopped }
     }
     if (!(yield* Records.append(archive, { number, head, entries }))) {
       this.checkedAt = -Infinity
@@ -261,7 +267,11 @@ export class Writer {
     // What an earlier audit finds is no longer needed.
     if (this.audit !== undefined) yield* Fiber.interrupt(this.audit.fiber)
     this.isCutOff = false
-    this.upload = this.damage = this.audit = undefined
+    this.upload =
+      this.damage =
+      this.audit =
+      this.baseFailure =
+        undefined
     yield* Effect.logInfo(`the backup in ${url} has a new base, at revision ${bases.at(-1)!.revision}`)
     const prune = Effect.catch(
       Bases.prune(archive, bases, number),

@@ -164,7 +164,7 @@ const append = Effect.fnUntraced(function*(
     from: number
   }
   const head: Records.Head = {
-    ...previous,
+    ...Struct.omit(previous, ["hasStopped"]),
     cluster,
     former: Records.formerOf(previous, cluster),
     writer: "",

@@ -104,6 +104,8 @@ export interface Record {
   /** It is filling its state from a bucket, and has no cluster yet. See `backup/Continuation.ts`. */
   readonly isRestoring?: boolean
   readonly continues?: Continued
+  /** The continuous backup has all that was written before this time. See `archive/Lag.ts`. */
+  readonly backedUpAt?: number
   /** The last start had `disableAuth`. See `DisableAuth`. */
   readonly hasDisabledAuth?: boolean
 }

@@ -44,6 +44,7 @@ const Body = Schema.fromJsonString(Schema.Struct({
   successor: Schema.optionalKey(Schema.String),
   isRestoring: Schema.optionalKey(Schema.Boolean),
   continues: Schema.optionalKey(Continued),
+  backedUpAt: Schema.optionalKey(Schema.Finite),
   hasDisabledAuth: Schema.optionalKey(Schema.Boolean)
 }))
 

@@ -101,7 +101,7 @@ export const open = Effect.fnUntraced(
       name: options.name,
       version: options.version,
       onStateError: noteDamage
-    })
+    }, self)
     const shipped = yield* Effect.forkScoped(shipping ?? Effect.never)
     const failures: ReadonlyArray<Effect.Effect<never, unknown>> = [
       node.stopped,

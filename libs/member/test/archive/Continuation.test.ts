@@ -49,6 +49,24 @@ test("an empty directory waits while the last writer runs", function*(site) {
   assert.deepStrictEqual(yield* site.keysAt(), ["one", "two"])
 })
 
+test("an empty directory takes over at once after a clean stop, and then counts as running", function*(site) {
+  yield* (yield* used(site, "one")).stop
+  const create: Bucket["create"] = (name, bytes) =>
+    site.objects.size > count && name !== "README" ? Effect.never : site.bucket.create(name, bytes)
+  const count = site.objects.size
+  const next = yield* site.start("b", { bucket: { ...site.bucket, create } })
+  assert.deepStrictEqual(yield* Effect.timeout(next.keys, 5000), ["one"])
+  assert.isFalse(yield* Effect.delay((yield* site.start("c")).isUp, 30_000))
+})
+
+test("a leader that stops in order does not say that its cluster has stopped", function*(site) {
+  const world = yield* newWorld
+  const names = ["a", "b"]
+  const both = yield* Effect.forEach(names, (name) => site.start(name, { names }, world))
+  yield* Effect.all([both[0]!.put("one"), Effect.sleep(3000), ...both.map(({ stop }) => stop)])
+  assert.isUndefined((yield* site.end).head.hasStopped)
+})
+
 test("of two empty directories, one takes over", function*(site) {
   yield* (yield* used(site, "one")).crash
   const slow: Bucket = { ...site.bucket, get: (name) => Effect.delay(site.bucket.get(name), 500) }
@@ -170,7 +188,7 @@ test("a restore to a time takes the bucket over, and both branches can still be 
   const old = yield* used(site, "one")
   const before = yield* Effect.delay(Clock.currentTimeMillis, 500)
   const wrong = yield* Effect.delay(old.put("wrong"), 1000)
-  yield* Effect.andThen(uploaded, old.stop)
+  yield* Effect.andThen(uploaded, old.crash)
   const next = yield* site.start("a", {
     disk: (yield* site.restore({ at: before })).disk,
     bucket: withoutBases(site.bucket)

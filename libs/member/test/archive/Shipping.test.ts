@@ -36,6 +36,12 @@ test("a member that stops in order uploads its last writes", function*({ keysAt,
   assert.deepStrictEqual(yield* keysAt(), ["last"])
 })
 
+test("a member that stops right after its start uploads its writes", function*({ keysAt, start }) {
+  const member = yield* start("a")
+  yield* Effect.andThen(member.put("only"), member.stop)
+  assert.deepStrictEqual(yield* keysAt(), ["only"])
+})
+
 test("an idle store with leases uploads only heartbeats", function*({ end, start }) {
   const { client } = yield* (yield* start("a")).ready
   const lease = yield* Lease.make({ ttl: "3 seconds" }).pipe(Effect.provideService(Client.Client, client))
@@ -59,6 +65,7 @@ test("a restore to a time or a revision has the writes up to there", function*({
   assert.deepStrictEqual(yield* keysAt({ revision: together[1]!.revision }), ["one", "three", "two", "x", "y"])
   assert.closeTo((yield* restore({ at: second!.at })).at, second!.at - 1000, 600)
   assert.include(textOf(yield* Effect.exit(restore({ at: first!.at - 60_000 }))), "does not reach back so far")
+  assert.include(textOf(yield* Effect.exit(restore({ at: second!.at + 60_000 }))), "before that time")
   assert.include(textOf(yield* Effect.exit(restore({ revision: 1000 }))), "does not have revision 1000")
 })
 
@@ -79,7 +86,7 @@ test(
 test("a log that has lost entries for the bucket gets a new base", function*({ end, keysAt, start }) {
   const first = yield* start("a", { disk: makeDisk() })
   const [before] = yield* write(first, "one")
-  yield* first.stop
+  yield* first.crash
   const apart = yield* start("a", { disk: first.disk, logRetainEntries: 1, bucket: MemoryBucket.make() })
   yield* Effect.all([write(apart, "two", "three"), Effect.sleep(60_000), apart.stop])
   yield* write(yield* start("a", { disk: first.disk }), "four")

@@ -140,12 +140,13 @@ export class StatusView extends Schema.Class<StatusView>("dkv/StatusView")({
   backups: Schema.optionalKey(
     Schema.Struct({ intervalMillis: Schema.Int, failures: Schema.Int, ageMillis: Schema.optionalKey(Schema.Int) })
   ),
-  /** The continuous backup, if it is on. The leader has for how long it may have lacked writes, and why its last attempt has failed. */
+  /** The continuous backup, if it is on. The leader has for how long it may have lacked writes, and why its last upload or base has failed. */
   continuousBackup: Schema.optionalKey(
     Schema.Struct({
       url: Schema.String,
       lagMillis: Schema.optionalKey(Schema.Int),
-      failure: Schema.optionalKey(Schema.String)
+      failure: Schema.optionalKey(Schema.String),
+      baseFailure: Schema.optionalKey(Schema.String)
     })
   )
 }) {}

@@ -34,6 +34,7 @@ const severities = {
   CertificateEndsSoon: "warning",
   AuthorityEnded: "warning",
   ContinuousBackupBehind: "warning",
+  BackupBaseFailing: "warning",
   BackupUrlsDiffer: "warning",
   BackupFailing: "warning",
   BackupOverdue: "warning",
@@ -75,7 +76,7 @@ export const of = (list: MemberListView | { readonly error: string }, answers: A
     ...ofList(list),
     ...ofMajority(members, statuses),
     ...members.flatMap((state) => ofMember(state, members, statuses)),
-    ...[ofState, ofDisk, ofCertificates, ofBackups, ofBackupLag].flatMap((find) => statuses.flatMap(find)),
+    ...[ofState, ofDisk, ofCertificates, ofBackups, ofContinuousBackup].flatMap((find) => statuses.flatMap(find)),
     ...ofAlarms(members, statuses),
     ...[ofSpace, ofBackupUrls, ofLevel, ofVersions].flatMap((find) => find(statuses))
   ]
@@ -327,10 +328,18 @@ const ofBackups = ({ backups, name }: StatusView): Findings => {
   )
 }
 
-const ofBackupLag = ({ continuousBackup, name }: StatusView): Findings => {
+/** Only the status of the leader can have one. */
+export const ofContinuousBackup = ({ continuousBackup, name }: StatusView): ReadonlyArray<Finding> => {
   if (continuousBackup === undefined) return []
-  const { failure, lagMillis = 0, url } = continuousBackup
-  if (lagMillis <= (failure === undefined ? Limits.backupLagMillisMax : Limits.failingBackupLagMillisMax)) return []
+  const { baseFailure, failure, lagMillis = 0, url } = continuousBackup
+  if (lagMillis <= (failure === undefined ? Limits.backupLagMillisMax : Limits.failingBackupLagMillisMax)) {
+    return baseFailure === undefined ? [] : found(
+      "BackupBaseFailing",
+      [name],
+      `The backup in ${url} gets no new base, so deleted data stays there, and a restore takes ever longer: ${baseFailure}.`,
+      "It is tried again each minute."
+    )
+  }
   const behind = `The backup in ${url} is ${
     Phrases.time(lagMillis)
   } behind, so a restore would lack the writes of that time.`
