@@ -1,5 +1,5 @@
 /** The commands below `dkvctl workflows`. */
-import { type AdminError, RunQueries, listMax, RunRepairs, EventChecks } from "@dkv/runtime/internal/admin"
+import { type AdminError, RunEvents, RunQueries, listMax, RunRepairs, EventChecks } from "@dkv/runtime/internal/admin"
 import { Effect, Option } from "effect"
 import { Command, Flag } from "effect/cli"
 import { groupSummaries } from "../Command.ts"
@@ -127,11 +127,7 @@ const repair = Effect.fnUntraced(function*<Given extends Names>(
   const { reason, refused, runs } = yield* change({ ...names, ...namesOf(given) }, (store, plain) =>
     Effect.flatMap(
       filterOf(given, plain),
-      (filter) =>
-        Effect.flatMap(
-          EventChecks.checked(store, filter, actionOf(plain)),
-          (action) => RunRepairs.many(store, filter, action)
-        )
+      (filter) => RunEvents.checkedMany(store, filter, actionOf(plain))
     ), Answers.repaired)
   if (reason === undefined) return
   const message = `refused for ${refused} of ${runs + refused} runs. The first reason: ${Cells.text(reason)}`

@@ -281,7 +281,11 @@ export const group = HttpApiGroup.make("actors").add(
   ),
   HttpApiEndpoint.get("search", "/actors/search", {
     query: { prefix, id: Text },
-    success: Struct({ runs: List(Workflow), states: List(State) }),
+    success: Struct({
+      runs: List(Workflow),
+      states: List(State),
+      stateless: optional(List(Struct({ type: String, id: String })), "Actors without a state that have messages")
+    }),
     error
   }).annotateMerge(about("Find the runs with this key or execution id, and the actors with this id")),
   HttpApiEndpoint.get("runners", "/actors/runners", {
@@ -356,6 +360,11 @@ export const group = HttpApiGroup.make("actors").add(
     }),
     error
   }).annotateMerge(about("Count the runs by name and status")),
+  HttpApiEndpoint.get("workflowEvents", "/actors/workflow-events", {
+    query: { ...paging, ...runs },
+    success: pageOf(Struct({ name: String, id: String, awaited: List(String), repeated: List(String) })),
+    error
+  }).annotateMerge(about("List the events that each run waits for, and those that it has used as repeated events")),
   HttpApiEndpoint.get("workflow", "/actors/workflow", {
     query: { ...execution, large: optional(Boolean, "Load the values above 1 MiB too") },
     success: Struct({

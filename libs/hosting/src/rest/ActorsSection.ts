@@ -6,6 +6,7 @@ import {
   AdminError,
   Application,
   Counts,
+  RunEvents,
   RunHolds,
   RunQueries,
   MessageLists,
@@ -85,11 +86,7 @@ export const make = (gateways: Gateways.Gateways["Service"]): RestSection.Sectio
     withFilter(
       request,
       request.payload,
-      (store, filter) =>
-        Effect.flatMap(
-          EventChecks.checked(store, filter, action),
-          (checked) => RunRepairs.many(store, filter, checked, request.payload)
-        )
+      (store, filter) => RunEvents.checkedMany(store, filter, action, request.payload)
     )
 
   const changeHold =
@@ -169,6 +166,8 @@ export const make = (gateways: Gateways.Gateways["Service"]): RestSection.Sectio
       withFilter(request, request.query, (store, filter) => RunQueries.list(store, filter, request.query)),
     workflowCounts: (request) =>
       Effect.map(withFilter(request, request.query, RunQueries.count), (counts) => ({ counts })),
+    workflowEvents: (request) =>
+      withFilter(request, request.query, (store, filter) => RunEvents.list(store, filter, request.query)),
     workflow: (request) => inApplication(request, request.query, RunQueries.show),
     savedRun: (request) => inApplication(request, request.query, SavedRun.save),
     workflowEntries: (request) =>

@@ -66,13 +66,14 @@ export const one = (operator: Operator, which: Lookup, action: Action): Effect.E
 
 /**
  * Applies an action to all runs of a filter that have started before now, once to each. With a `limit`, it takes only one page of
- * them. All pages need the same filter, with `untilMillis`.
+ * them. All pages need the same filter, with `untilMillis`. `actionFor` may change an event for a run, or refuse it.
  */
 export const many = (
   operator: Operator,
   filter: Filter,
   action: Action,
-  paging: Paging = {}
+  paging: Paging = {},
+  actionFor: (run: Workflow) => Effect.Effect<Action, Failure> = () => Effect.succeed(action)
 ): Effect.Effect<Repaired, Failure> => {
   const all = Effect.fnUntraced(function*(repair: Repair) {
     const untilMillis = filter.untilMillis ?? (yield* Clock.currentTimeMillis) + Limits.tickMillis
@@ -100,7 +101,10 @@ export const many = (
   if (action.action === "purge") return all((runs) => purgeAll(operator, runs))
   return withIds(operator, (nextId) => {
     const singly = (runs: ReadonlyArray<Workflow>) =>
-      each(runs, (which) => apply(operator, nextId, which, action, filter.status === "failed"))
+      each(
+        runs,
+        (run) => Effect.flatMap(actionFor(run), (own) => apply(operator, nextId, run, own, filter.status === "failed"))
+      )
     if (action.action !== "kill") return all(singly)
     const killed = new Set<string>()
     return all(Effect.fnUntraced(function*(runs, bounded) {
@@ -125,10 +129,10 @@ const sumOf = (first: Repaired, second: Repaired): Repaired => ({
 })
 
 const each = (
-  runs: ReadonlyArray<Execution>,
-  repair: (which: Execution) => Effect.Effect<void, Failure>
+  runs: ReadonlyArray<Workflow>,
+  repair: (run: Workflow) => Effect.Effect<void, Failure>
 ): Effect.Effect<Repaired, Failure> => {
-  const counted = (run: Execution): Effect.Effect<Repaired, Failure> =>
+  const counted = (run: Workflow): Effect.Effect<Repaired, Failure> =>
     Effect.catch(
       Effect.as(repair(run), { runs: 1, refused: 0 }),
       (error) =>
@@ -324,7 +328,7 @@ const purge = (store: Store, which: Execution): Effect.Effect<void, Failure> =>
     (found) => found.start.result === undefined ? removeRun(store, found) : removeShortRuns(store, [found])
   )
 
-const purgeAll = Effect.fnUntraced(function*(store: Store, runs: ReadonlyArray<Execution>) {
+const purgeAll = Effect.fnUntraced(function*(store: Store, runs: ReadonlyArray<Workflow>) {
   const all: Array<RunRequests.Found> = []
   const repaired = yield* each(runs, (which) => Effect.map(preparePurge(store, which), (found) => void all.push(found)))
   const { others = [], short = [] } = Object.groupBy(all, ({ start }) => start.result ? "short" : "others")
