@@ -2,7 +2,7 @@
 // @effect-diagnostics asyncFunction:off
 import { actor, type Application, event, schedule, type Scheduled, serve, workflow } from "@dkv/hosting/promise"
 import { setTimeout } from "node:timers/promises"
-import { Box, Pallet, Patrol, Sale, Shelf } from "./Warehouse.ts"
+import { Approved, Box, Pallet, Patrol, Permit, Sale, Shelf } from "./Warehouse.ts"
 
 interface Invoice {
   readonly lines?: ReadonlyArray<number>
@@ -59,9 +59,9 @@ export const open = (dataDirectory: string, [port, runnerPort]: ReadonlyArray<nu
   const ignore = (): void => {}
   return serve({
     actors: [Ledger, Shelf],
-    workflows: [Bill, Chat, Export, Patrol, Box, Pallet, Sale, Closing],
+    workflows: [Bill, Chat, Export, Patrol, Box, Pallet, Sale, Closing, Permit],
     schedules: [schedule("year-end", { workflow: Closing, cron: "0 0 1 1 *", timeZone: "Europe/Zurich" })],
-    expose: [{ actor: Shelf, calls: ["reserve"] }],
+    expose: [{ actor: Shelf, calls: ["reserve", "add"] }, { workflow: Permit, events: [Approved] }],
     dataDirectory,
     port,
     address: `127.0.0.1:${runnerPort}`,

@@ -34,9 +34,16 @@ it.each([
     assert.deepStrictEqual(Majority.outlook(voters(before), voters(after)), { isRisky, sentences })
 )
 
-it("a member without a status is missing, unless it is only older and has answered", () => {
-  const member = (hasAnswered: boolean): any => ({ presence: "active", hasAnswered })
-  assert.deepStrictEqual([member(false), member(true)].map(isMissing), [true, false])
+it("a member that is too slow for the survey is not missing while it answers the leader", () => {
+  const leader: any = { member: { isLeader: true }, status: { role: "Leader" } }
+  const late = (state: object, members = [leader]): boolean =>
+    isMissing({ hasAnswered: false, ...state } as any, members)
+  assert.isFalse(late({ presence: "active", behindEntries: 0 }))
+  assert.isFalse(late({ presence: "active" }, [{ member: { isLeader: true } }]), "the leader is slow too")
+  assert.isTrue(late({ presence: "active" }), "a new leader has had no answer from it")
+  assert.isTrue(late({ presence: "silent", behindEntries: 0 }))
+  assert.isTrue(late({ presence: "unknown" }, []))
+  assert.isFalse(late({ presence: "unknown", hasAnswered: true }, []), "it is only older")
 })
 
 describe("the charts", () => {

@@ -542,6 +542,7 @@ describe("the application", () => {
     await field(page, "Payload").fill((await field(page, "Payload").inputValue()).replace("{", `{"number": 30,`))
     await confirm(page)
     await press(page, "Send event")
+    await field(page, "by").waitFor()
     await press(page, "Send event")
     await refused(page, "by")
     await field(page, "by").fill("Ann")

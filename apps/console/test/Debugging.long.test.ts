@@ -14,19 +14,20 @@ import { afterAll, assert, beforeAll, expect, it } from "vitest"
 import { seriousFindings } from "./Accessibility.ts"
 import * as Billing from "./Billing.ts"
 import * as Views from "./Views.ts"
-import { control, Pallet, Patrol, Sale, Shelf } from "./Warehouse.ts"
+import { control, Pallet, Patrol, Permit, Sale, Shelf } from "./Warehouse.ts"
 
 const scope = Scope.makeUnsafe()
 const folder = mkdtempSync(`${tmpdir()}/dkv-console-`)
 let app: Application
 let browser: Browser
 let home: string
+let ports: ReadonlyArray<number>
 
 beforeAll(async () => {
   if (Chromium.path === undefined) return
   // The command bundles the console again if a source has changed.
   execFileSync(process.execPath, [`${import.meta.dirname}/../../node/bin/dkv.mjs`, "--version"])
-  const ports = await Effect.runPromise(Scope.provide(FreePorts.take(2), scope))
+  ports = await Effect.runPromise(Scope.provide(FreePorts.take(2), scope))
   app = await Billing.open(`${folder}/data`, ports)
   browser = await Effect.runPromise(Scope.provide(Chromium.launch, scope))
   home = `http://localhost:${ports[0]}/ui/#token=${Token.read()}`
@@ -327,4 +328,132 @@ test("a schedule is paused, triggered and backfilled, and leads to its last run"
   await poll(() => app.schedules.show("year-end")).toMatchObject({ waiting: 0, nextMillis: expect.any(Number) })
   await page.getByRole("row", { name: /year-end/ }).getByRole("link").click()
   await see(page, /year-end\/.*\/trigger/)
+})
+
+const startPermits = async (team: string, count: number): Promise<ReadonlyArray<string>> => {
+  const ids = Array.from({ length: count }, (_, at) => `${team}-${at}`)
+  await Promise.all(ids.map((id) => app.start(Permit, { id, team })))
+  await poll(() => app.workflows.count({ labels: { team } })).toMatchObject([{ status: "suspended", count }])
+  return ids
+}
+
+/** The member carries out the next request to this route, and the page gets no answer. */
+const loseAnswer = (page: Page, url: string): Promise<unknown> =>
+  page.route(url, (route) => route.fetch().then(() => route.abort()), { times: 1 })
+
+test("an event for the runs with a label is checked, and its form outlasts a restart", async (page) => {
+  const ids = await startPermits("desks", 3)
+  await open(page, "workflows?label=team%3Ddesks")
+  await press(page, "Send event")
+  await see(page, "3 of 3 runs wait for this event.")
+  await page.getByLabel("by", { exact: true }).waitFor()
+  await press(page, "Send an event to 3 runs")
+  await see(page, "The workflow Permit refuses the event")
+  await page.getByLabel("by", { exact: true }).fill("Ann")
+  await checkLook(page, "event-refused")
+  // A member gives this answer until a runner has published its schemas.
+  await page.route(/actors\/schemas/, (route) => route.fulfill({ json: { actors: [], workflows: [] } }))
+  await press(page, "Send an event to 3 runs")
+  await see(page, "No runner can check the event for Permit")
+  await app.close()
+  app = await Billing.open(`${folder}/data`, ports)
+  await page.waitForResponse(/actors\/schemas/)
+  assert.strictEqual(await page.getByLabel("by", { exact: true }).inputValue(), "Ann")
+  await page.unrouteAll({ behavior: "wait" })
+  await press(page, "Send an event to 3 runs")
+  await see(page, "Done for 3 runs.")
+  for (const id of ids) await poll(() => app.workflows.show(Permit, id)).toMatchObject({ result: { by: "Ann" } })
+})
+
+test("an event reaches each run once, after a lost answer and after Cancel", async (page) => {
+  const ids = await startPermits("clocks", 105)
+  await open(page, "workflows?label=team%3Dclocks")
+  await press(page, "Send event")
+  await see(page, "105 of 105 runs wait for this event.")
+  const choice = page.getByRole("dialog").getByLabel("Event", { exact: true })
+  await choice.selectOption("")
+  await page.getByLabel("Name of the event").fill("tick")
+  await see(page, "0 of 105 runs wait for this event.")
+  await choice.selectOption("Tick")
+  await loseAnswer(page, "**/signal-all")
+  await press(page, "Send an event to 105 runs")
+  await see(page, "where it takes effect only once")
+  await page.route("**/signal-all", (route) => press(page, "Cancel").then(() => route.continue()), { times: 1 })
+  await press(page, "Continue")
+  await see(page, "100 runs so far. Continue reaches the others.")
+  await press(page, "Continue")
+  await see(page, "Done for 105 runs.")
+  for (const id of ids) {
+    await poll(() => app.workflows.show(Permit, id)).toMatchObject({ waits: [{ name: "a month" }] })
+    assert.isUndefined((await app.workflows.show(Permit, id)).unread, id)
+  }
+})
+
+test("a single event that is not exposed ends the wait of its run", async (page) => {
+  const [id] = await startPermits("gates", 1)
+  await open(page, `workflows?name=Permit&id=${id}`)
+  await press(page, "Send event")
+  await see(page, "The run waits for this event.")
+  await press(page, "Send event")
+  await reaches("Permit", id!, "completed")
+})
+
+test("a call takes effect once if its answer is lost", async (page) => {
+  await open(page, "actors?view=states&type=Shelf&id=mugs")
+  await press(page, "Call")
+  await page.getByRole("dialog").getByLabel("Call", { exact: true }).selectOption("add")
+  await page.getByLabel("count").fill("5")
+  await loseAnswer(page, "**/actors/call/**")
+  await press(page, "Call")
+  await see(page, "where it takes effect only once")
+  await press(page, "Call")
+  await see(page, "has answered")
+  assert.strictEqual(await app.state(Shelf, "mugs"), 5)
+})
+
+test("the page of a held run explains the hold, and its timeline shows a kill in plain words", async (page) => {
+  await app.workflows.hold(Permit)
+  await app.start(Permit, { id: "late", team: "night" })
+  await open(page, "workflows?name=Permit&id=late")
+  await see(page, "A new run gets its labels only then")
+  await press(page, "Kill")
+  await see(page, "acts on it only when you release the hold")
+  assert.notInclude(await page.getByRole("dialog").innerText(), "at once")
+  await press(page, "Kill")
+  await page.locator(".timeline").getByText("Kill", { exact: true }).waitFor()
+  await checkLook(page, "held-run")
+  await pressAll(page, "Release", "Release")
+  await reaches("Permit", "late", "failed")
+})
+
+test("Find opens an actor that has only a paused inbox, and a lock by the name of its folder", async (page) => {
+  await app.send(Shelf, "bare").jam()
+  await open(page, "actors?find=bare")
+  await page.getByRole("heading", { name: "Shelf · bare" }).waitFor()
+  const post = (path: string, body: object) =>
+    Token.fetch(new URL(path, home), { method: "POST", body: JSON.stringify(body) }).then((answer) => answer.json())
+  const { id: lease } = await post("/v1/leases", { ttl: "10m" }) as { readonly id: number }
+  await post("/v1/locks/deploy", { lease })
+  await open(page, "coordination?name=deploy/")
+  await page.getByRole("heading", { name: "deploy", exact: true }).waitFor()
+})
+
+test("Cancel ends the download of a backup, which shows its progress", async (page) => {
+  await open(page, "cluster")
+  await page.route("**/v1/backup", () => {})
+  await pressAll(page, "Download a backup", "Download a backup")
+  await see(page, /Received .* so far/)
+  await checkLook(page, "backup")
+  await Promise.all([page.waitForEvent("requestfailed", (one) => one.url().endsWith("/backup")), press(page, "Cancel")])
+  await page.unrouteAll()
+  await Promise.all([page.waitForEvent("download"), pressAll(page, "Download a backup", "Download a backup")])
+})
+
+test("the page Users says who the port admits, and a logout forgets the token of the system user", async (page) => {
+  await open(page, "users")
+  await see(page, "admits only the system user who runs it, and clients")
+  await checkLook(page, "users")
+  await press(page, "Log out")
+  await page.getByRole("heading", { name: "Open the console" }).waitFor()
+  assert.notInclude(await page.evaluate<string>("JSON.stringify(localStorage)"), Token.read())
 })

@@ -58,10 +58,29 @@ export const Sale = workflow("Sale", {
   }
 })
 
+export const Approved = event("Approved", z.object({ by: z.string().min(1) }))
+export const Tick = event("Tick", { repeats: true })
+const Open = event("Open")
+
+/** Only `Approved` is exposed. */
+export const Permit = workflow("Permit", {
+  payload: z.object({ id: z.string(), team: z.string() }),
+  key,
+  labels: ({ team }) => ({ team }),
+  async run(run, { team }) {
+    if (team === "clocks") await run.wait(Tick).then(() => run.sleep("a month", "30 days"))
+    if (team === "gates") return await run.wait(Open)
+    return await run.wait(Approved)
+  }
+})
+
 export const Shelf = actor("Shelf", {
   initial: 0,
   attempts: 1,
-  payloads: { reserve: z.object({ note: z.string().nullable(), until: z.date() }) },
+  payloads: {
+    add: z.object({ count: z.number() }),
+    reserve: z.object({ note: z.string().nullable(), until: z.date() })
+  },
   calls: {
     plan(self): void {
       self.timer(Shelf, "yearly").cron("0 0 1 1 *").count()
@@ -69,6 +88,7 @@ export const Shelf = actor("Shelf", {
       self.timer(Shelf, "once").after("1 hour").count()
     },
     count() {},
+    add: (self, { count }) => self.state += count,
     jam() {
       throw new Error("the scanner is jammed")
     },

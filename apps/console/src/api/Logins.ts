@@ -41,6 +41,7 @@ export const checkDemand = async (): Promise<void> => {
  */
 export const logOut = async (): Promise<void> => {
   Session.abandon()
+  UserToken.forget()
   for (await endAbandoned(); Session.abandoned.value.length > 0; await endAbandoned()) {
     Session.isOverdue.set(true)
     await new Promise((resolve) => setTimeout(resolve, Limits.slowPollMillis))

@@ -53,6 +53,10 @@ interface Options {
   readonly authorization?: string
   /** The message if no answer arrives. */
   readonly silence?: string
+  /** The member carries out only one of the requests with this key. */
+  readonly idempotencyKey?: string | undefined
+  /** Ends the request, in place of `millis`. */
+  readonly signal?: AbortSignal
 }
 
 export const get = <A>(path: string, query: Query = {}, options?: Options): Promise<A> =>
@@ -66,24 +70,44 @@ export const change = <A = void>(
   method: "POST" | "PUT" | "PATCH" | "DELETE",
   path: string,
   body?: unknown,
-  millis: number = Limits.requestMillis
-): Promise<A> =>
-  request(method, path, {
-    body,
-    millis,
-    silence: "the member has not answered, so the change may have taken effect: check before you repeat it"
-  })
+  options: Pick<Options, "millis" | "idempotencyKey"> = {}
+): Promise<A> => {
+  const advice = options.idempotencyKey === undefined
+    ? "check before you repeat it"
+    : "repeat it in this dialog, where it takes effect only once"
+  const silence = `the member has not answered, so the change may have taken effect: ${advice}`
+  return request(method, path, { ...options, body, silence })
+}
+
+/** `crypto.randomUUID` is missing on a page without TLS. */
+export const newIdempotencyKey = (): string => `console-${crypto.getRandomValues(new Uint32Array(4)).join("-")}`
 
 /** The whole body of an answer that is no JSON. It may take any time. */
-export const download = async (path: string): Promise<Blob> => {
+export const download = async (
+  path: string,
+  signal: AbortSignal,
+  onProgress: (bytes: number) => void
+): Promise<Blob> => {
   const token = Session.token()
-  const [response, body] = await send(path, token, {}, (response) => response.blob())
+  let bytes = 0
+  const counter = new TransformStream<Uint8Array, Uint8Array>({
+    transform: (chunk, next) => {
+      onProgress(bytes += chunk.length)
+      next.enqueue(chunk)
+    }
+  })
+  const [response, body] = await send(
+    path,
+    token,
+    { signal },
+    ({ body }) => new Response(body?.pipeThrough(counter)).blob()
+  )
   return response.ok ? body : resultOf(response, await body.text(), token, {})
 }
 
 const request = async <A>(method: string, path: string, options: Options = {}): Promise<A> => {
   const token = Session.token()
-  const signal = AbortSignal.timeout(options.millis ?? Limits.requestMillis)
+  const signal = options.signal ?? AbortSignal.timeout(options.millis ?? Limits.requestMillis)
   const [response, text] = await send(path, token, { ...options, method, signal }, (response) => response.text())
   return resultOf(response, text, token, options)
 }
@@ -93,17 +117,18 @@ const noAnswer = "the member does not answer"
 const send = <Body>(
   path: string,
   token: string | null,
-  options: Options & { readonly method?: string; readonly signal?: AbortSignal },
+  options: Options & { readonly method?: string },
   read: (response: Response) => Promise<Body>
 ): Promise<readonly [Response, Body]> => {
-  const { authorization = token === null ? "" : `Bearer ${token}`, body } = options
+  const { authorization = token === null ? "" : `Bearer ${token}`, body, idempotencyKey } = options
   return fetch(`../v1/${path}`, {
     method: options.method ?? "GET",
     // With this header, the member does not make the browser ask for a password, which it would keep.
     headers: {
       "x-requested-with": "dkv-console",
       ...UserToken.headers(),
-      ...authorization !== "" && { authorization }
+      ...authorization !== "" && { authorization },
+      ...idempotencyKey !== undefined && { "idempotency-key": idempotencyKey }
     },
     body: body === undefined ? null : JSON.stringify(body),
     cache: "no-store",

@@ -8,6 +8,7 @@ import * as Rest from "../api/Rest.ts"
 import * as Session from "../api/Session.ts"
 import { useStore } from "../api/Store.ts"
 import type { Answer, Me, Status } from "../api/Types.ts"
+import * as UserToken from "../api/UserToken.ts"
 import * as Limits from "../Limits.ts"
 import { ActorsPage, SchedulesPage, WorkflowsPage } from "../pages/actors/ActorsPage.tsx"
 import { ClusterPage } from "../pages/cluster/ClusterPage.tsx"
@@ -113,7 +114,7 @@ const Frame = (): JSX.Element => {
         <div class="actions">
           {me?.enabled === false && <Badge>No authorization</Badge>}
           {me?.user !== undefined && <Name text={me.user} />}
-          {Session.token() !== null && <button type="button" onClick={logOut}>Log out</button>}
+          {(Session.token() !== null || UserToken.isKept()) && <button type="button" onClick={logOut}>Log out</button>}
           <Theme.Switch />
         </div>
       </header>

@@ -96,7 +96,7 @@ export const Confirmation = (): JSX.Element | null => {
   return (
     <Dialog key={opener} title={title} onClose={end}>
       {outcome === undefined
-        ? <ChangeForm {...form} submit={label} run={(values) => run(values).then(end)} onCancel={end} />
+        ? <ChangeForm {...form} submit={label} run={(...given) => run(...given).then(end)} onCancel={end} />
         : <Outcome onClose={end}>{outcome}</Outcome>}
     </Dialog>
   )

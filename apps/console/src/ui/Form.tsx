@@ -1,9 +1,9 @@
 /** Forms: fields, a filter that changes the address, and a form that makes a change. */
 import { type ComponentChildren, type Context, createContext, type JSX } from "preact"
-import { useId, useState } from "preact/hooks"
+import { useEffect, useId, useState } from "preact/hooks"
 import * as Address from "../api/Address.ts"
 import { refresh } from "../api/Live.ts"
-import { RestError } from "../api/Rest.ts"
+import { newIdempotencyKey, RestError } from "../api/Rest.ts"
 import * as Bytes from "../text/Bytes.ts"
 import { type Children, Failure } from "./Parts.tsx"
 
@@ -108,29 +108,44 @@ export const Filter = (
 /** The error of a form that is about its `Payload`, which shows it at the fields. */
 export const Refusal: Context<RestError | undefined> = createContext<RestError | undefined>(undefined)
 
+export interface Submission {
+  /** It stays the same until the change has a known outcome. So a second press after a lost answer does not repeat the effect. */
+  readonly idempotencyKey: string
+  /** Fires when the form is closed. */
+  readonly signal: AbortSignal
+}
+
 export interface ChangeProps extends Children {
   /** The title of the button. */
   readonly submit: string
   readonly isDangerous?: boolean
   /** Its error is shown in the form. */
-  readonly run: (values: Values) => Promise<unknown>
+  readonly run: (values: Values, submission: Submission) => Promise<unknown>
   readonly onCancel?: () => void
   /** Further buttons. */
   readonly others?: ComponentChildren
 }
 
+/** The request with the key has ended, and the member would give the same answer again. */
+const outcomeCodes: ReadonlyArray<string | undefined> = ["failed", "aborted", "internal"]
+
 export const ChangeForm = (
   { children, isDangerous = false, onCancel, others, run, submit }: ChangeProps
 ): JSX.Element => {
   const [state, setState] = useState<{ readonly isBusy?: boolean; readonly error?: Error }>({})
+  const [idempotencyKey, setKey] = useState(newIdempotencyKey)
+  const [closing] = useState(() => new AbortController())
+  useEffect(() => () => closing.abort(), [])
   const onSubmit = async (event: Event): Promise<void> => {
     const values = valuesOf(event)
     if (state.isBusy) return
     setState({ isBusy: true })
     try {
-      await run(values)
+      await run(values, { idempotencyKey, signal: closing.signal })
+      setKey(newIdempotencyKey())
       setState({})
     } catch (error) {
+      if (error instanceof RestError && outcomeCodes.includes(error.code)) setKey(newIdempotencyKey())
       setState({ error: error as Error })
     }
     refresh("change")

@@ -13,10 +13,15 @@ export const payloadOf = ({ payload = `{"issues":[]}` }: Values): unknown => {
   return value
 }
 
-/** Without a schema, it takes any JSON. */
-export const Payload = ({ label, schema }: { readonly label: string; readonly schema: unknown }): JSX.Element => {
+/** Without a schema, it takes any JSON. Once the user has typed, it keeps its fields, because others would lose that text. */
+export const Payload = (
+  { label, schema: latest }: { readonly label: string; readonly schema: unknown }
+): JSX.Element => {
   const [isJson, setJson] = useState(false)
   const [texts, setTexts] = useState<Values>({})
+  const kept = useRef(latest)
+  if (Object.keys(texts).length === 0) kept.current = latest
+  const schema = kept.current
   const own = schema === undefined ? [Schemas.whole] : Schemas.fieldsOf(schema)
   const [fields, others] = isJson ? [[Schemas.whole], own] : [own, [Schemas.whole]]
   const read = Schemas.valueOf(fields, texts)

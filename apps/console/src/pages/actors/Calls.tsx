@@ -7,7 +7,7 @@ import type { Catalog } from "../../api/Types.ts"
 import * as Limits from "../../Limits.ts"
 import * as Data from "../../text/Data.ts"
 import { Action } from "../../ui/Action.tsx"
-import { Choice, Field, type Values } from "../../ui/Form.tsx"
+import { Choice, Field, type Submission, type Values } from "../../ui/Form.tsx"
 import { Notice } from "../../ui/Parts.tsx"
 import { Payload, payloadOf } from "../../ui/Payload.tsx"
 import { Code } from "../../ui/Value.tsx"
@@ -18,10 +18,13 @@ export const Call = ({ catalog, params, prefix }: ViewProps): JSX.Element | null
   if (catalog === undefined) return null
   const actors = catalog.actors.filter(({ calls, name }) => calls.length > 0 && name === (params.type ?? name))
   if (actors.length === 0) return <small>To call an actor here, expose it in the program.</small>
-  const run = async (values: Values): Promise<JSX.Element> => {
+  const run = async (values: Values, { idempotencyKey }: Submission): Promise<JSX.Element> => {
     const { call = "", delay, id = "", type = "", way = "" } = values
     const path = Rest.path`actors/${way}/${type}/${id}/${call}` + Rest.queryOf({ prefix, delay })
-    const result = await Rest.change<unknown>("POST", path, payloadOf(values), Limits.longRequestMillis)
+    const result = await Rest.change<unknown>("POST", path, payloadOf(values), {
+      idempotencyKey,
+      millis: Limits.longRequestMillis
+    })
     const actor = <ActorLink prefix={prefix} type={type} id={id} />
     return way === "send" ? <Notice tone="good">The message for {actor} is stored.</Notice> : (
       <>
@@ -63,10 +66,10 @@ const CallFields = ({ actors, id }: Pick<Catalog, "actors"> & { readonly id: str
 
 export const Start = ({ catalog, params, prefix }: ViewProps): JSX.Element | null => {
   const workflows = catalog?.workflows.filter(({ name }) => name === (params.name ?? name)) ?? []
-  const run = async (values: Values): Promise<void> => {
+  const run = async (values: Values, { idempotencyKey }: Submission): Promise<void> => {
     const { name = "" } = values
     const path = Rest.path`actors/start/${name}` + Rest.queryOf({ prefix })
-    const { key } = await Rest.change<{ readonly key: string }>("POST", path, payloadOf(values))
+    const { key } = await Rest.change<{ readonly key: string }>("POST", path, payloadOf(values), { idempotencyKey })
     Address.go("workflows", { prefix, name, id: key })
   }
   return workflows.length === 0 ? null : (

@@ -163,10 +163,12 @@ const Cancel = (
 
 export const RetryAll = ({ params: { type }, prefix }: ViewProps): JSX.Element => {
   const run = async (): Promise<JSX.Element> => {
-    const { messages } = await Rest.change<Answer<"actors", "retryFailed">>("POST", "actors/retry-failed", {
-      prefix,
-      type
-    }, Limits.longRequestMillis)
+    const { messages } = await Rest.change<Answer<"actors", "retryFailed">>(
+      "POST",
+      "actors/retry-failed",
+      { prefix, type },
+      { millis: Limits.longRequestMillis }
+    )
     return <Notice tone="good">{Format.count(messages, "message is", "messages are")} in the inbox again.</Notice>
   }
   return (

@@ -8,16 +8,16 @@ import * as Limits from "../../Limits.ts"
 import { Current } from "../../ui/Current.tsx"
 import { Card, Empty, Name } from "../../ui/Parts.tsx"
 import { Table } from "../../ui/Table.tsx"
-import { hrefOfActor, type ViewProps } from "./Listing.tsx"
+import { ActorLink, hrefOfActor, type ViewProps } from "./Listing.tsx"
 import * as States from "./States.tsx"
 import * as Runs from "./workflows/Runs.tsx"
 
 export const Search = ({ params: { find: id = "" }, prefix }: ViewProps): JSX.Element => {
   const live = useLive(`search ${Rest.queryOf({ prefix, id })}`, () => search(prefix, id), Limits.slowPollMillis)
-  const { runs = [], states = [] } = live.reading?.data ?? {}
+  const { runs = [], stateless = [], states = [] } = live.reading?.data ?? {}
   const [first, second] = [
     ...runs.map((run) => Runs.hrefOf(prefix, run)),
-    ...states.map((state) => hrefOfActor({ ...state, prefix }))
+    ...[...states, ...stateless].map((actor) => hrefOfActor({ ...actor, prefix }))
   ]
   useEffect(() => {
     if (first !== undefined && second === undefined) location.replace(first)
@@ -28,7 +28,8 @@ export const Search = ({ params: { find: id = "" }, prefix }: ViewProps): JSX.El
         <>
           {first === undefined && (
             <Empty>
-              No run has the key <Name text={id} />, and no actor with a state has that id. Give the whole key.
+              No run has the key{" "}
+              <Name text={id} />, and no actor with a state or a message has that id. Give the whole key.
             </Empty>
           )}
           {runs.length > 0 && (
@@ -41,6 +42,16 @@ export const Search = ({ params: { find: id = "" }, prefix }: ViewProps): JSX.El
               <Table rows={states} keyOf={({ type }) => type} columns={States.columnsOf(prefix)} empty="" />
             </Card>
           )}
+          {stateless.length > 0 && (
+            <Card title="Actors with this id and without a state">
+              <Table
+                rows={stateless}
+                keyOf={({ type }) => type}
+                columns={{ Actor: (actor) => <ActorLink {...actor} prefix={prefix} /> }}
+                empty=""
+              />
+            </Card>
+          )}
         </>
       )}
     </Current>
@@ -51,7 +62,8 @@ export const Search = ({ params: { find: id = "" }, prefix }: ViewProps): JSX.El
 const search = async (prefix: string, id: string): Promise<Answer<"actors", "search">> => {
   const found = await Rest.get<Answer<"actors", "search">>("actors/search", { prefix, id })
   const trimmed = id.trim()
-  return found.runs.length + found.states.length > 0 || trimmed === id || trimmed === ""
+  return found.runs.length + found.states.length > 0 || found.stateless !== undefined || trimmed === id ||
+      trimmed === ""
     ? found
     : search(prefix, trimmed)
 }

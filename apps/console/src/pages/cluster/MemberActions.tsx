@@ -42,7 +42,7 @@ export const MemberActions = (
   const isLeader = leaderOf(cluster.members) === state
   return (
     <div class="actions">
-      {role === "voter" && !isLeader && !isMissing(state) && (
+      {role === "voter" && !isLeader && !isMissing(state, cluster.members) && (
         <Action
           label="Make leader"
           title={`Make ${name} the leader`}
@@ -52,7 +52,7 @@ export const MemberActions = (
           <Outlook cluster={cluster} after={voters} />
         </Action>
       )}
-      {role === "learner" && !isMissing(state) && (
+      {role === "learner" && !isMissing(state, cluster.members) && (
         <Action
           label="Promote"
           title={`Make ${name} a voter`}

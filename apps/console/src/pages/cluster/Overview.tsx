@@ -23,7 +23,8 @@ export const Overview = (
 const Quorum = ({ cluster: { findings, isJoint, members } }: { readonly cluster: Cluster }): JSX.Element => {
   const voters = votersOf(members)
   const backup = members.map(({ status }) => status?.continuousBackup).find((one) => one?.lagMillis !== undefined)
-  const isWell = findings.every(({ severity }) => severity === "note") && !members.some(isMissing)
+  const isWell = findings.every(({ severity }) => severity === "note") &&
+    members.every((state) => state.hasAnswered && !isMissing(state, members))
   return (
     <>
       <span class="muted">

@@ -25,7 +25,9 @@ export const Picture = ({ cluster, mayChange }: Props): JSX.Element => {
           {others.map((state) => (
             <li
               key={state.member.id}
-              class={leader === undefined || isMissing(leader) || isMissing(state) ? "cut" : undefined}
+              class={leader === undefined || isMissing(leader, cluster.members) || isMissing(state, cluster.members)
+                ? "cut"
+                : undefined}
             >
               {card(state)}
             </li>
@@ -41,12 +43,15 @@ const Member = ({ cluster, mayChange, state }: Props & { readonly state: MemberS
   const isLeader = leaderOf(cluster.members) === state
   const name = member.name || member.peerAddress
   return (
-    <article class={`member ${isMissing(state) ? "missing" : isLeader ? "leader" : ""}`} aria-label={name}>
+    <article
+      class={`member ${isMissing(state, cluster.members) ? "missing" : isLeader ? "leader" : ""}`}
+      aria-label={name}
+    >
       <div class="heading">
         <h3>
           <Name text={name} />
         </h3>
-        <Role state={state} isLeader={isLeader} />
+        <Role cluster={cluster} state={state} isLeader={isLeader} />
       </div>
       <p class="muted">
         <Name text={member.clientAddress} />
@@ -54,7 +59,7 @@ const Member = ({ cluster, mayChange, state }: Props & { readonly state: MemberS
       </p>
       <Facts
         facts={{
-          Silent: isMissing(state) && silentMillis !== undefined && `for ${Format.span(silentMillis)}`,
+          Silent: isMissing(state, cluster.members) && silentMillis !== undefined && `for ${Format.span(silentMillis)}`,
           Term: isLeader && status?.term,
           Lag: !isLeader &&
             (behindEntries === undefined ? "–" : Format.count(behindEntries, "entry", "entries")),
@@ -67,11 +72,16 @@ const Member = ({ cluster, mayChange, state }: Props & { readonly state: MemberS
   )
 }
 
-const Role = ({ isLeader, state }: { readonly state: MemberState; readonly isLeader: boolean }): JSX.Element => {
+const Role = (
+  { cluster, isLeader, state }: Pick<Props, "cluster"> & { readonly state: MemberState; readonly isLeader: boolean }
+): JSX.Element => {
   const { member, status } = state
   if (member.name === "") return <Badge tone="warning">Not started</Badge>
   if (typeof status?.fenced === "string") return <Badge tone="bad">Fenced</Badge>
-  if (isMissing(state)) return <Badge tone="bad">{status === undefined ? "No answer" : "Cut off"}</Badge>
+  if (isMissing(state, cluster.members)) {
+    return <Badge tone="bad">{status === undefined ? "No answer" : "Cut off"}</Badge>
+  }
+  if (!state.hasAnswered) return <Badge tone="warning">{isLeader ? "Slow leader" : "Slow"}</Badge>
   if (isLeader) return <Badge tone="accent">Leader</Badge>
   if (status?.role.endsWith("Candidate")) return <Badge tone="warning">Candidate</Badge>
   return member.role === "voter"

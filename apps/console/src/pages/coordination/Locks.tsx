@@ -1,7 +1,8 @@
 /** Locks and elections, each with its holder and its queue. An election is a lock whose value names the candidate. */
 import type { JSX } from "preact"
 import * as Address from "../../api/Address.ts"
-import { useRest } from "../../api/Live.ts"
+import { useLive } from "../../api/Live.ts"
+import * as Rest from "../../api/Rest.ts"
 import type { Answer } from "../../api/Types.ts"
 import * as Limits from "../../Limits.ts"
 import * as Bytes from "../../text/Bytes.ts"
@@ -13,8 +14,19 @@ import { LeaseLink } from "./Leases.tsx"
 
 type List = Answer<"locks", "list">
 
+/** The page Keys shows the lock `deploy` as the folder `deploy/`. That is a valid name of another lock, so it is tried first. */
+const load = async (name: string | undefined, after: string | undefined): Promise<List> => {
+  const found = await Rest.get<List>("locks", { name, after })
+  const bare = name?.trim().replace(/\/$/, "")
+  return found.locks.length > 0 || bare === name || bare === "" ? found : Rest.get("locks", { name: bare })
+}
+
 export const Locks = ({ after, name }: Record<"name" | "after", string | undefined>): JSX.Element => {
-  const live = useRest<List>("locks", { name, after }, name === undefined ? Limits.slowPollMillis : Limits.pollMillis)
+  const live = useLive(
+    `locks ${Rest.queryOf({ name, after })}`,
+    () => load(name, after),
+    name === undefined ? Limits.slowPollMillis : Limits.pollMillis
+  )
   return (
     <>
       <Filter page="coordination" label="Find">
@@ -26,7 +38,7 @@ export const Locks = ({ after, name }: Record<"name" | "after", string | undefin
             {locks.length === 0 && (
               <Empty>
                 {name !== undefined
-                  ? "This lock is free."
+                  ? "No lock with exactly this name is held."
                   : (next ?? after) === undefined
                   ? "There are no locks to show."
                   : "The leases of this page hold no lock."}

@@ -4,6 +4,7 @@ import { useRest } from "../../api/Live.ts"
 import { logIn } from "../../api/Logins.ts"
 import * as Rest from "../../api/Rest.ts"
 import type { Answer } from "../../api/Types.ts"
+import * as UserToken from "../../api/UserToken.ts"
 import * as Limits from "../../Limits.ts"
 import { Action } from "../../ui/Action.tsx"
 import { Current } from "../../ui/Current.tsx"
@@ -67,10 +68,15 @@ const Authorization = ({ isOn }: { readonly isOn: boolean }): JSX.Element => (
     <p class="muted">
       {isOn
         ? "Each client needs a login, and may do only what its roles allow."
-        : "Anyone who reaches a client port may do everything."}
+        : `Each client that the port admits may do everything. ${whoIsAdmitted()}`}
     </p>
   </Card>
 )
+
+const whoIsAdmitted = (): string =>
+  UserToken.isKept()
+    ? "By default, the port of an application admits only the system user who runs it, and clients with that user's token."
+    : "By default, a port admits only its own machine, and clients with a certificate."
 
 const TurnOff = (): JSX.Element => (
   <Action
@@ -79,7 +85,7 @@ const TurnOff = (): JSX.Element => (
     isDangerous
     run={() => Rest.change("PATCH", "access", { enabled: false })}
   >
-    <p>Anyone who reaches a client port can then read and write all keys, and change the members.</p>
+    <p>Each client that the port admits can then read and write all keys, and change the members. {whoIsAdmitted()}</p>
   </Action>
 )
 

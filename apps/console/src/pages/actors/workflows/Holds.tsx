@@ -28,6 +28,11 @@ export const Hold = (props: Props): JSX.Element => (
   </Action>
 )
 
+/** For the dialog of an action on held runs. */
+export const UntilRelease = (): JSX.Element => (
+  <Notice tone="warning">A held run stores this, and acts on it only when you release the hold.</Notice>
+)
+
 export const HoldNotices = ({ holds, prefix }: { readonly holds: Holds; readonly prefix: string }): JSX.Element => (
   <>
     {holds.map(({ isRestore, name, sinceMillis }) => (
@@ -37,7 +42,8 @@ export const HoldNotices = ({ holds, prefix }: { readonly holds: Holds; readonly
             The runs of <Name text={name} />
           </>
         )} are held. {isRestore ? "A restore has begun the hold" : "The hold has begun"}{" "}
-        <Moment millis={sinceMillis} />.{" "}
+        <Moment millis={sinceMillis} />. A held run begins no step. Events, interrupts and kills wait for the release. A
+        new run gets its labels only then, so a filter by label misses it.{" "}
         <Action label="Release" title={`Release ${titleOf(name)}`} run={() => change("release", { name, prefix })}>
           <p>Timeouts that have become due fire then. Send all missing events first, because those win against them.</p>
         </Action>

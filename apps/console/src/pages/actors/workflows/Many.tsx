@@ -8,9 +8,11 @@ import * as Remedies from "../../../text/Remedies.ts"
 import { Dialog, Outcome } from "../../../ui/Action.tsx"
 import { Current } from "../../../ui/Current.tsx"
 import { ChangeForm, Field, type Values } from "../../../ui/Form.tsx"
-import { Failure, Name, Notice } from "../../../ui/Parts.tsx"
+import { Name, Notice } from "../../../ui/Parts.tsx"
 import type { ViewProps } from "../Listing.tsx"
-import { Event, eventsOf, fieldsOf, kinds, Mode, titleOf, type Verb, verbs } from "./Repairs.tsx"
+import * as Events from "./Events.tsx"
+import { UntilRelease } from "./Holds.tsx"
+import { fieldsOf, kinds, Mode, titleOf, type Verb, verbs } from "./Repairs.tsx"
 import { type Counts, type Run, type Status, StatusBadge, sumOf } from "./Runs.tsx"
 import * as Slices from "./Slices.ts"
 
@@ -59,7 +61,8 @@ const statusesOf = (verb: Verb, { filter, selected }: Props): ReadonlyArray<Stat
 }
 
 interface Plan extends Counts {
-  readonly slices: (fields: object) => AsyncGenerator<Slices.Repaired>
+  readonly filter: Rest.Query
+  readonly slice: Slices.Slice
 }
 
 /** Runs that start after the count are left alone. */
@@ -72,14 +75,16 @@ const planOf = async (verb: Verb, props: Props): Promise<Plan> => {
     const counts = [...Map.groupBy(runs, (run) => `${run.status} ${run.name}`).values()].map((all) => ({
       name: all[0]!.name,
       status: all[0]!.status,
-      count: all.length
+      count: all.length,
+      isHeld: all[0]!.isHeld === true
     }))
-    if (verb !== "kill") return { counts, slices: (fields) => Slices.ofRuns(verb, prefix, runs, fields) }
+    const filter = { prefix, name: given.name, label: given.label, ...Slices.filterOf(runs) }
     // A parent that is killed alone would interrupt its selected children, and they would undo their steps.
-    const times = runs.map(({ startedMillis }) => startedMillis)
-    const span = { since: dateOf(Math.min(...times)), until: dateOf(Math.max(...times) + 1) }
-    const filter = { prefix, name: given.name, label: given.label, ...span, ids: runs.map(({ id }) => id) }
-    return { counts, slices: (fields) => Slices.ofFilter(verb, filter, fields) }
+    return {
+      counts,
+      filter,
+      slice: verb === "kill" ? Slices.ofFilter(verb, filter) : Slices.ofRuns(verb, prefix, runs)
+    }
   }
   const [newest] = (await Rest.get<{ readonly items: ReadonlyArray<Run> }>("actors/workflows", {
     prefix,
@@ -88,16 +93,14 @@ const planOf = async (verb: Verb, props: Props): Promise<Plan> => {
     until: given.until,
     limit: 1
   })).items
-  const filter = { ...given, until: dateOf((newest?.startedMillis ?? 0) + 1) }
-  const counts = (await Rest.get<Counts>("actors/workflow-counts", filter)).counts.filter(isFit)
-  return { counts, slices: (fields) => Slices.ofFilter(verb, { ...filter, statuses }, fields) }
+  const filter = { ...given, statuses, until: Slices.dateOf((newest?.startedMillis ?? 0) + 1) }
+  const { counts } = await Rest.get<Counts>("actors/workflow-counts", filter)
+  return { counts, filter, slice: Slices.ofFilter(verb, filter) }
 }
 
-const dateOf = (millis: number): string => new Date(millis).toISOString()
-
+/** The sum of the slices that have an answer. A stopped action goes on at `next`, with the same fields. */
 interface Progress extends Slices.Repaired {
-  readonly isOver?: boolean
-  readonly error?: Error
+  readonly state: "working" | "stopped" | "over"
 }
 
 const Confirm = (
@@ -105,34 +108,40 @@ const Confirm = (
 ): JSX.Element => {
   const live = useLive("plan", async (known: Plan | undefined) => known ?? planOf(verb, props))
   const [progress, setProgress] = useState<Progress>()
+  const [idempotencyKey] = useState(Rest.newIdempotencyKey)
   const isStopped = useRef(false)
   const stop = (): void => void (isStopped.current = true)
   useEffect(() => stop, [])
   const total = sumOf(live.reading?.data.counts ?? [])
 
-  const run = async ({ slices }: Plan, values: Values): Promise<void> => {
-    const fields = fieldsOf(values)
-    let sum: Progress = { runs: 0, refused: 0 }
+  const run = async ({ slice }: Plan, values: Values): Promise<void> => {
+    const fields = fieldsOf(verb, values, idempotencyKey)
+    let sum: Slices.Repaired = progress ?? { runs: 0, refused: 0 }
+    let isBegun = progress !== undefined
     isStopped.current = false
-    setProgress(sum)
     try {
-      for await (const slice of slices(fields)) {
-        setProgress(sum = { ...slice, ...sum, runs: sum.runs + slice.runs, refused: sum.refused + slice.refused })
-        if (isStopped.current) break
-      }
+      do {
+        setProgress({ ...sum, state: "working" })
+        await Events.requireRunners(props.prefix, values)
+        const done = await slice(fields, sum.next).catch((error: Rest.RestError) => {
+          isBegun ||= error.status !== 400
+          throw error
+        })
+        isBegun = true
+        sum = added(sum, done)
+      } while (sum.next !== undefined && !isStopped.current)
     } catch (error) {
-      setProgress(undefined)
-      if (sum.runs === 0) throw error
-      sum = { ...sum, error: error as Error }
+      setProgress(isBegun ? { ...sum, state: "stopped" } : undefined)
+      throw error
     }
-    setProgress({ ...sum, isOver: true })
+    setProgress({ ...sum, state: sum.next === undefined ? "over" : "stopped" })
     props.onDone()
   }
 
   const title = titleOf(verb, live.reading ? Format.count(total, "run") : "runs")
   return (
     <Dialog title={title} onClose={onClose}>
-      {progress?.isOver ?
+      {progress?.state === "over" ?
         (
           <Outcome onClose={onClose}>
             <Report {...progress} total={total} />
@@ -142,10 +151,10 @@ const Confirm = (
           <Current live={live}>
             {(plan) => (
               <ChangeForm
-                submit={title}
+                submit={progress?.state === "stopped" ? "Continue" : title}
                 isDangerous={!kinds[verb].isSafe}
                 run={(values) => run(plan, values)}
-                onCancel={progress ? stop : onClose}
+                onCancel={progress?.state === "working" ? stop : onClose}
               >
                 <ul class="stack tight">
                   {plan.counts.map(({ count, name, status }) => (
@@ -156,16 +165,26 @@ const Confirm = (
                   ))}
                 </ul>
                 <p>{kinds[verb].effect}</p>
-                {verb === "signal" && <Event published={eventsOf(props.catalog, onlyNameOf(plan))} />}
-                {verb === "interrupt" && <Mode />}
-                {verb === "skip" && <Field label="Step" name="step" />}
-                {verb === "restart" && (
-                  <Field label="From the step" name="from" hint="Without one, from the beginning." isOptional />
-                )}
+                {plan.counts.some(({ isHeld }) => isHeld) && <UntilRelease />}
+                <fieldset class="stack" disabled={progress !== undefined}>
+                  {verb === "signal" && (
+                    <Events.Event
+                      catalog={props.catalog}
+                      filter={plan.filter}
+                      workflows={[...new Set(plan.counts.map(({ name }) => name))]}
+                    />
+                  )}
+                  {verb === "interrupt" && <Mode />}
+                  {verb === "skip" && <Field label="Step" name="step" />}
+                  {verb === "restart" && (
+                    <Field label="From the step" name="from" hint="Without one, from the beginning." isOptional />
+                  )}
+                </fieldset>
                 {progress && (
                   <p role="status">
                     <progress aria-label="Progress" max={total} value={progress.runs + progress.refused} />
-                    {Format.count(progress.runs + progress.refused, "run")} so far. Keep this tab open.
+                    {Format.count(progress.runs + progress.refused, "run")} so far.{" "}
+                    {progress.state === "working" ? "Keep this tab open." : "Continue reaches the others."}
                   </p>
                 )}
               </ChangeForm>
@@ -176,10 +195,14 @@ const Confirm = (
   )
 }
 
-const onlyNameOf = ({ counts }: Counts): string | undefined =>
-  counts.every(({ name }) => name === counts[0]!.name) ? counts[0]?.name : undefined
+const added = (sum: Slices.Repaired, slice: Slices.Repaired): Slices.Repaired => ({
+  ...slice,
+  ...sum.reason !== undefined && { reason: sum.reason },
+  runs: sum.runs + slice.runs,
+  refused: sum.refused + slice.refused
+})
 
-const Report = ({ error, reason, refused, runs, total }: Progress & { readonly total: number }): JSX.Element => (
+const Report = ({ reason, refused, runs, total }: Progress & { readonly total: number }): JSX.Element => (
   <>
     <Notice tone={runs >= total ? "good" : "plain"}>
       Done for{" "}
@@ -190,7 +213,6 @@ const Report = ({ error, reason, refused, runs, total }: Progress & { readonly t
         Refused for {Format.count(refused, "run")}. The first reason: {Remedies.forConsole(reason ?? "")}.
       </Notice>
     )}
-    {runs + refused < total && <p>The others were not reached, or have changed their status meanwhile.</p>}
-    <Failure error={error} />
+    {runs + refused < total && <p>The others have changed their status meanwhile.</p>}
   </>
 )

@@ -1,14 +1,15 @@
 /** What an operator can do with runs, and the buttons that do it with one. */
 import type { JSX } from "preact"
-import { useState } from "preact/hooks"
 import * as Address from "../../../api/Address.ts"
 import * as Rest from "../../../api/Rest.ts"
-import type { Catalog } from "../../../api/Types.ts"
 import { Action } from "../../../ui/Action.tsx"
-import { Choice, Field, type Values } from "../../../ui/Form.tsx"
-import { Payload, payloadOf } from "../../../ui/Payload.tsx"
+import { Choice, type Submission, type Values } from "../../../ui/Form.tsx"
+import { payloadOf } from "../../../ui/Payload.tsx"
 import type { ViewProps } from "../Listing.tsx"
+import * as Events from "./Events.tsx"
+import { UntilRelease } from "./Holds.tsx"
 import { childOf, type Details, type Status, type Step } from "./Runs.tsx"
+import * as Slices from "./Slices.ts"
 
 export type Verb = "signal" | "resume" | "skip" | "restart" | "interrupt" | "kill" | "purge"
 
@@ -61,7 +62,7 @@ export const kinds: Readonly<Record<Verb, Kind>> = {
     label: "Kill",
     statuses: open,
     effect:
-      "A killed run ends at once, and does not undo its steps. Its children are interrupted and undo theirs, unless you kill them with it."
+      "A killed run ends as failed, and does not undo its steps. Its children are interrupted and undo theirs, unless you kill them with it."
   },
   purge: {
     label: "Purge",
@@ -75,19 +76,10 @@ export const verbs = Object.keys(kinds) as ReadonlyArray<Verb>
 export const titleOf = (verb: Verb, runs: string): string => `${kinds[verb].phrase ?? kinds[verb].label} ${runs}`
 
 /** What a request takes from the form. */
-export const fieldsOf = (values: Values): object => ({
-  event: values.event || values.other,
-  value: payloadOf(values),
-  repeats: values.repeats === "yes" || undefined,
-  from: values.from || undefined,
-  step: values.step,
-  mode: values.mode || undefined
-})
-
-type Events = ReadonlyArray<{ readonly name: string; readonly payload?: unknown }>
-
-export const eventsOf = (catalog: Catalog | undefined, workflow: string | undefined): Events =>
-  catalog?.workflows.find(({ name }) => name === workflow)?.events ?? []
+export const fieldsOf = (verb: Verb, values: Values, idempotencyKey: string): object =>
+  verb === "signal"
+    ? Events.fieldsOf(values, idempotencyKey)
+    : { from: values.from || undefined, step: values.step, mode: values.mode || undefined }
 
 /** An event that has come, a marker, and the limit of a run are no steps of the code. */
 export const isOwn = ({ kind }: Step): boolean => kind !== "deferred" && kind !== "marker" && kind !== "limit"
@@ -103,16 +95,20 @@ export const Repair = (
   const { effect, isSafe, label, statuses } = kinds[verb]
   if (!(verb === "resume" ? run.isResumable : statuses.includes(run.status))) return null
   const { id, key, name } = run
-  const published = eventsOf(catalog, name)
-  const change = (values: Values): Promise<void> =>
+  const change = async (values: Values, { idempotencyKey }: Submission): Promise<void> => {
+    const fields = fieldsOf(verb, values, idempotencyKey)
+    const options = verb === "signal" ? { idempotencyKey } : {}
+    await Events.requireRunners(prefix, values)
     // Only this route names the field that does not fit.
-    key && published.some(({ name }) => name === values.event)
+    return key && values.event && Events.exposersOf(values).length > 0
       ? Rest.change(
         "POST",
-        Rest.path`actors/emit/${name}/${key}/${values.event!}` + Rest.queryOf({ prefix }),
-        payloadOf(values)
+        Rest.path`actors/emit/${name}/${key}/${values.event}` + Rest.queryOf({ prefix }),
+        payloadOf(values),
+        options
       )
-      : Rest.change("POST", `actors/workflow/${verb}`, { prefix, name, id, ...fieldsOf(values) })
+      : Rest.change("POST", `actors/workflow/${verb}`, { prefix, name, id, ...fields }, options)
+  }
   const isFromStep = verb === "restart" && step !== undefined
   return (
     <Action
@@ -123,11 +119,19 @@ export const Repair = (
       isPrimary={verb === "signal"
         ? step !== undefined
         : verb === "resume" && (run.status === "paused" || run.status === "failed")}
-      run={(values) => change(values).then(() => verb === "purge" && Address.go("workflows", { prefix, name }))}
+      run={(...given) => change(...given).then(() => verb === "purge" && Address.go("workflows", { prefix, name }))}
     >
       <p>{effect}</p>
+      {run.isHeld && <UntilRelease />}
       {verb === "interrupt" && <Mode />}
-      {verb === "signal" && <Event published={published} waits={step ? [step] : run.waits} />}
+      {verb === "signal" && (
+        <Events.Event
+          catalog={catalog}
+          filter={{ prefix, name, ...Slices.filterOf([run]) }}
+          workflows={[name]}
+          initial={step?.event ?? step?.name}
+        />
+      )}
       {isFromStep
         ? <input type="hidden" name="from" value={step.name} />
         : (verb === "restart" || verb === "skip") && <Steps run={run} verb={verb} />}
@@ -154,40 +158,6 @@ const Steps = ({ run, verb }: { readonly run: Details; readonly verb: Verb }): J
 const blockingStepOf = ({ error, steps }: Details): Step | undefined => {
   const named = steps.filter((step) => isOwn(step) && String(error).includes(`"${step.name}"`))
   return named.find(({ kind, name }) => String(error).includes(`recorded ${kind} "${name}"`)) ?? named[0]
-}
-
-/** The events that are awaited come first. */
-export const Event = (
-  { published, waits = [] }: { readonly published: Events; readonly waits?: ReadonlyArray<Step> }
-): JSX.Element => {
-  const awaited = waits.filter(({ kind }) => kind === "event").map(({ event, name }) => event ?? name)
-  const [names] = useState([...new Set([...awaited, ...published.map(({ name }) => name)])])
-  const [chosen, choose] = useState(names[0] ?? "")
-  const schema = published.find(({ name }) => name === chosen)?.payload
-  return (
-    <>
-      {names.length > 0 && (
-        <Choice
-          label="Event"
-          name="event"
-          options={[...names.map((name) => [name, name] as const), ["", "Another one"]]}
-          onChoice={choose}
-        />
-      )}
-      {chosen === "" && <Field label="Name of the event" name="other" />}
-      {chosen === "" && (
-        <Choice
-          label="It repeats"
-          name="repeats"
-          options={[["", "If the run has used it as a repeated event"], ["yes", "Yes"]]}
-        />
-      )}
-      <Payload key={chosen} label="Value" schema={schema} />
-      {schema === undefined && (
-        <small>This event is not exposed, so its value is not checked. One that does not fit blocks the run.</small>
-      )}
-    </>
-  )
 }
 
 const nameOf = (run: Details, step: Step): string => {

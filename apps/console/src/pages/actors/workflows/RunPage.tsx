@@ -1,6 +1,7 @@
 /** One run: why it has stopped, what it works on or waits for, its relatives, its streams, and its timeline. */
 import type { JSX } from "preact"
 import { useRest } from "../../../api/Live.ts"
+import type { Answer } from "../../../api/Types.ts"
 import * as Limits from "../../../Limits.ts"
 import * as Data from "../../../text/Data.ts"
 import * as Format from "../../../text/Format.ts"
@@ -10,6 +11,7 @@ import { Table } from "../../../ui/Table.tsx"
 import { Stack, Start, Summary } from "../../../ui/Value.tsx"
 import type { ViewProps } from "../Listing.tsx"
 import { Streams } from "../Streams.tsx"
+import { HoldNotices } from "./Holds.tsx"
 import { Labels, LimitLink } from "./Labels.tsx"
 import { Repair, type RunProps, verbs } from "./Repairs.tsx"
 import {
@@ -48,6 +50,7 @@ export const RunPage = (props: ViewProps): JSX.Element => {
               </>
             }
           >
+            {run.isHeld && <Holds prefix={prefix} name={run.name} />}
             {run.isStopping && <Notice tone="warning">{stoppingOf(run)}</Notice>}
             {run.error !== undefined && (
               <Notice tone="bad">
@@ -96,6 +99,11 @@ export const RunPage = (props: ViewProps): JSX.Element => {
   )
 }
 
+const Holds = ({ name, prefix }: Record<"prefix" | "name", string>): JSX.Element => {
+  const holds = useRest<Answer<"actors", "holds">>("actors/holds", { prefix }).reading?.data.holds ?? []
+  return <HoldNotices prefix={prefix} holds={holds.filter((hold) => name === (hold.name ?? name))} />
+}
+
 /** What an interrupt waits for. */
 const stoppingOf = ({ hasUndone, isHeld, status, waits }: Details): string => {
   if (isHeld === true) return "The interrupt waits for the release of the hold."
@@ -109,7 +117,7 @@ const stoppingOf = ({ hasUndone, isHeld, status, waits }: Details): string => {
     : hasUndone
     ? "the run to undo its steps"
     : "the runner to stop the run"
-  return `The interrupt waits for ${awaited}. Kill ends the run at once, and undoes nothing more.`
+  return `The interrupt waits for ${awaited}. Kill ends the run without that, and undoes nothing more.`
 }
 
 const Failing = (

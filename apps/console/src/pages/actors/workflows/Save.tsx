@@ -4,13 +4,14 @@ import * as Rest from "../../../api/Rest.ts"
 import * as Limits from "../../../Limits.ts"
 import * as Format from "../../../text/Format.ts"
 import { Action } from "../../../ui/Action.tsx"
+import type { Submission, Values } from "../../../ui/Form.tsx"
 import { Code } from "../../../ui/Value.tsx"
 import type { RunProps } from "./Repairs.tsx"
 
 export const Save = ({ prefix, run: { id, key = id, name } }: RunProps): JSX.Element => {
   const file = `${fileNameOf(name, key)}.json`
-  const save = async (): Promise<void> => {
-    const saved = await Rest.get("actors/saved-run", { prefix, name, id }, { millis: Limits.longRequestMillis })
+  const save = async (_: Values, { signal }: Submission): Promise<void> => {
+    const saved = await Rest.get("actors/saved-run", { prefix, name, id }, { signal })
     download(file, `${JSON.stringify(saved)}\n`)
   }
   return (
@@ -26,9 +27,9 @@ export const Save = ({ prefix, run: { id, key = id, name } }: RunProps): JSX.Ele
 
 /** The page reads its run again and again, so it leaves these out. */
 export const LargeValues = ({ prefix, run: { id, key = id, largeBytes = 0, name } }: RunProps): JSX.Element => {
-  const load = async (): Promise<void> => {
+  const load = async (_: Values, { signal }: Submission): Promise<void> => {
     const query = { prefix, name, id, large: "true" }
-    const run = await Rest.get("actors/workflow", query, { millis: Limits.longRequestMillis })
+    const run = await Rest.get("actors/workflow", query, { signal })
     download(`${fileNameOf(name, key)}-values.json`, `${JSON.stringify(run)}\n`)
   }
   return (

@@ -17,6 +17,24 @@ const kinds: Readonly<Record<string, string>> = {
   limit: "wait for limit"
 }
 
+/** The engine stores a request to a run as an event with such a name. */
+const requests: ReadonlyMap<string, string> = new Map([
+  ["Workflow/InterruptSignal", "Interrupt"],
+  ["dkv/InterruptNow", "Interrupt without waiting for steps"],
+  ["dkv/Throw", "Run the catch and finally blocks"],
+  ["dkv/Undo", "Skip the catch and finally blocks"],
+  ["dkv/Kill", "Kill"],
+  ["dkv/Restart", "Restart"],
+  ["dkv/Skip", "Skip a step"],
+  ["dkv/Compensating", "Undo the steps"]
+])
+
+/** Its value is for the engine. It shows only that the request has come, because a held run has not acted on it. */
+const readable = (step: Step): Step => {
+  const name = step.kind === "deferred" ? requests.get(step.name) : undefined
+  return name === undefined ? step : { ...step, kind: "request", name, result: null }
+}
+
 interface Props extends RunProps, Children {
   readonly title?: string
   /** These are the steps of an earlier round, from which no restart can begin. */
@@ -26,7 +44,7 @@ interface Props extends RunProps, Children {
 export const Timeline = ({ children, isPast = false, title = "Timeline", ...props }: Props): JSX.Element => {
   const { run } = props
   const [rows, setRows] = useState(Limits.rowsMax)
-  const steps = run.steps.slice(-rows)
+  const steps = run.steps.slice(-rows).map(readable)
   const earlier = run.steps.length - steps.length
   // After a `continueWith`, the run may be much older than its steps.
   const start = Math.min(...steps.map(({ startedMillis }) => startedMillis))
@@ -77,7 +95,7 @@ export const Timeline = ({ children, isPast = false, title = "Timeline", ...prop
                     {hasDuration(step) && Format.span(stopOf(step) - step.startedMillis)}
                   </span>
                   <Badge tone={tone}>{state}</Badge>
-                  {!isPast && isOwn(step) && !run.hasUndone && step.status !== "running" && (
+                  {!isPast && isOwn(step) && step.kind !== "request" && !run.hasUndone && step.status !== "running" && (
                     <Repair {...props} verb="restart" step={step} />
                   )}
                 </div>
@@ -93,10 +111,11 @@ export const Timeline = ({ children, isPast = false, title = "Timeline", ...prop
 
 /** The end of a step that has lost a race is not recorded. */
 const hasDuration = ({ kind, status, stoppedMillis }: Step): boolean =>
-  kind !== "deferred" && (status === "running" || stoppedMillis !== undefined)
+  kind !== "deferred" && kind !== "request" && (status === "running" || stoppedMillis !== undefined)
 
 const stateOf = (run: Details, step: Step): readonly [title: string, tone: Tone] => {
   const { failedAttempts, kind, result, status } = step
+  if (kind === "request") return ["Received", "plain"]
   if (kind === "event" && result === "timed out") return ["Timed out", "warning"]
   if (step.error === "interrupted") return ["Stopped", "plain"]
   if (status !== "running") return statuses[status]
@@ -149,7 +168,8 @@ export const Due = ({ run, step: { dueMillis, isWorking, kind, status } }: StepP
         ? "It times out"
         : kind === "limit"
         ? "Its turn is"
-        : "The next attempt is"} {dueMillis > Date.now() ? `in ${Format.span(dueMillis - Date.now())}` : "now"}.
+        : "The next attempt is"}{" "}
+      {dueMillis > Date.now() ? `in ${Format.span(dueMillis - Date.now())}` : run.isHeld ? "at the release" : "now"}.
     </span>
   )
 
