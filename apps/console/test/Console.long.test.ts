@@ -574,6 +574,7 @@ describe("the application", () => {
     stage.say([" <b>", "Enjoy", "</b>"])
     await see(page, "two minutes. <b>Enjoy</b>")
     await press(page, "Send event")
+    await field(page, "Event").selectOption("")
     await field(page, "Name of the event").fill("Stop")
     await field(page, "It repeats").selectOption("yes")
     await confirm(page)
