@@ -39,7 +39,10 @@ export const refusalOfLocks = ({ bun, deno, napi, node }: Versions): string | un
 
 /** The same for RocksDB. */
 export const refusalOfRocksDb = (versions: Versions): string | undefined =>
-  versions.bun === undefined
+  process.platform === "win32"
+    ? "Windows cannot keep a data directory, because dkv cannot sync directories there, so a power cut could lose data. " +
+      "Run this program in WSL 2 or in a container"
+    : versions.bun === undefined
     ? refusalOfLocks(versions)
     : "Bun cannot keep a data directory, because it lacks functions of libuv that RocksDB needs. Run this program with Node"
 

@@ -48,6 +48,15 @@ it.effect("Bun can lock a file, but not open RocksDB", () =>
     assert.include(yield* refusal, "Bun cannot keep a data directory")
   }))
 
+it.effect("Windows gets no data directory, because a power cut could lose it", () =>
+  Effect.gen(function*() {
+    const before = Object.getOwnPropertyDescriptor(process, "platform")!
+    const directory = yield* temporaryDirectory
+    Object.defineProperty(process, "platform", { value: "win32" })
+    onTestFinished(() => void Object.defineProperty(process, "platform", before))
+    assert.include((yield* Effect.flip(Layer.build(RocksDbStorage.layer({ directory })))).message, "WSL 2")
+  }))
+
 it.effect("an error of the system's loader is reported with its first cause", () =>
   Effect.gen(function*() {
     const cause = new Error("libatomic.so.1: cannot open shared object file")

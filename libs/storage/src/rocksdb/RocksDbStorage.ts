@@ -59,9 +59,6 @@ const isShort = ({ limit, rowBytesMax = Infinity }: ScanOptions): boolean => lim
 /** The pause between two looks for databases that readers still use. */
 const retiredCheckMillis = 100
 
-const onWindows = "Windows is not supported: dkv cannot sync directories there, so a power cut can lose data. " +
-  "For data that matters, run dkv in WSL 2 or in a container"
-
 const pointerName = "current"
 const nameOf = (number: number): string => String(number).padStart(6, "0")
 const isDatabaseName = (name: string): boolean => /^\d{6,}$/.test(name)
@@ -160,7 +157,6 @@ export const make = Effect.fnUntraced(function*(options: Options): Effect.fn.Ret
   Disk | Scope.Scope
 > {
   yield* Binding.load
-  if (process.platform === "win32") yield* Effect.logWarning(onWindows)
   const { directory } = options
   const openFilesMax = Math.min(Limits.stateOpenFilesMax, options.openFilesMax ?? Infinity)
   const disk = yield* Disk
