@@ -4,8 +4,9 @@
  */
 import * as Printable from "@dkv/base/Printable"
 import { HomePath } from "@dkv/cli"
+import { refusalOfClock } from "@dkv/member/internal/start"
 import { NodeTakeOver } from "@dkv/member/node"
-import { Console, Effect, Option, Schema } from "effect"
+import { Clock, Console, Effect, Option, Schema } from "effect"
 import { Command, Flag, Prompt } from "effect/cli"
 import { flags } from "./Flags.ts"
 import { checkVariables } from "./GivenSettings.ts"
@@ -130,6 +131,8 @@ export const command = Command.make(
       const { survivor, takeOver } = yield* failed(NodeTakeOver.open(directory))
       yield* print(`${found(survivor)}\n\n${survivor.isDecided ? decided(survivor) : price(survivor)}\n`)
       if (dryRun) return
+      const refusal = refusalOfClock(yield* Clock.currentTimeMillis)
+      if (refusal !== undefined) return yield* new RecoverError({ message: refusal })
       if (!yes && !survivor.isDecided && !(yield* confirm(survivor.name))) {
         yield* Console.log("nothing was changed")
         return

@@ -1,7 +1,7 @@
 /** `dkv restore` makes the first member of a new cluster from a backup. */
 import * as Printable from "@dkv/base/Printable"
 import { HomePath } from "@dkv/cli"
-import { UrlText } from "@dkv/member/internal/start"
+import { refusalOfClock, UrlText } from "@dkv/member/internal/start"
 import { DkvNode, NodeRestore } from "@dkv/member/node"
 import { Clock, Console, Effect, type FileSystem, Schema } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
@@ -57,6 +57,8 @@ export const command = Command.make(
           message: "a file has only one state: leave --to and --to-revision out, or give the URL of a continuous backup"
         })
       }
+      const refusal = refusalOfClock(yield* Clock.currentTimeMillis)
+      if (refusal !== undefined) return yield* new RestoreFailure({ message: refusal })
       const target = yield* Effect.mapError(
         Effect.fromResult(RestoreTarget.of({ to, toRevision }, yield* Clock.currentTimeMillis)),
         (message) => new UsageError({ message })

@@ -15,6 +15,12 @@ import * as Limits from "../Limits.ts"
 /** The cluster level that the command needs. A higher one is left to the running member, which may keep the level. */
 export const level: number = Features.levels.skip
 
+/** Why an operator must not begin a cluster at this time of day, if there is a reason. */
+export const refusalOfClock = (nowMillis: number): string | undefined =>
+  1000 * nowMillis > Limits.clockRevisionMin && 1000 * nowMillis < Limits.clockRevisionMax
+    ? undefined
+    : "the clock of this machine is wrong, so the new cluster could repeat revisions and fencing tokens: set it first"
+
 /** The command that skips revisions, to be applied after all entries of the log. */
 export const command = Effect.fnUntraced(function*(clusterId: string): Effect.fn.Return<
   Uint8Array,
