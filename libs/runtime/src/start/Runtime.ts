@@ -17,6 +17,7 @@ import {
 import { WorkflowEngine } from "effect/workflow"
 import type { ActorsError } from "@dkv/shards/base/errors/ActorsError"
 import { MemoryBudget, scaled } from "@dkv/shards/base/MemoryBudget"
+import * as BackupTroubles from "../actors/BackupTroubles.ts"
 import * as Registrar from "../actors/Registrar.ts"
 import * as Router from "../actors/calls/Router.ts"
 import * as CallServer from "../actors/calls/CallServer.ts"
@@ -191,6 +192,7 @@ export const make = Effect.fnUntraced(function*(
     yield* build(Layer.provide(server!, Layer.succeedContext(Context.merge(shared, built))))
     isReached = yield* DeadRunners.start(sender.store, session, { transport, secret, own: options.runner.address })
     const shardGroup = options.sharding.availableShardGroups.toSorted()[0]
+    yield* Effect.forkScoped(BackupTroubles.watch(stores, shardGroup!))
     const tasks = [
       Retention.run(sender.store, commits, options.runner.retention, ownTimes),
       Metrics.ofStore(store),

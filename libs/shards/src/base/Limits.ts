@@ -395,6 +395,10 @@ export const troubleMillis = 30_000
 export const troublePauseMillisMax = 3_600_000
 export const troubleRetryMillis: number = 24 * 3_600_000
 
+/** A runner with that hook looks at the continuous backup so often, and more seldom while its store has none. */
+export const backupLookMillis = 5000
+export const noBackupLookMillis = 600_000
+
 /** A run that stops looks at so many of the runs that wait for it, to find out whether its child is among them. */
 export const ancestorsMax = 1000
 

@@ -60,6 +60,7 @@ export class Layout {
   readonly allStreams: string
   readonly discarded: string
   readonly disks: string
+  readonly backupTrouble: string
   readonly retentions: string
   readonly sharedJournal: string
   readonly secrets: string
@@ -94,6 +95,7 @@ export class Layout {
     this.allStreams = `${prefix}stream/`
     this.discarded = `${prefix}discarded/`
     this.disks = `${prefix}disks`
+    this.backupTrouble = `${prefix}backup-trouble`
     this.allEnded = `${prefix}ended/`
     this.allRemoved = `${prefix}removed/`
     this.retentions = `${prefix}retention/`

@@ -13,12 +13,12 @@ export const type = "dkv/Trouble"
 export interface Trouble {
   /** It is the same in each repeat of this report. Use it as the idempotency key of a ticket. */
   readonly key: string
-  readonly kind: "run" | "message"
+  readonly kind: "run" | "message" | "backup"
   /** A message is never `blocked`. One that is `paused` holds the inbox of its actor. */
   readonly status: "failed" | "paused" | "blocked"
-  /** That of the workflow, or of the actor. */
+  /** That of the workflow, or of the actor. For a backup, the kind of its finding. */
   readonly name: string
-  /** The key of the run, or the id of the actor. */
+  /** The key of the run, the id of the actor, or the URL of the backup. */
   readonly id: string
   /** The id of a message, as `dkvctl actors retry` takes it. */
   readonly message?: string

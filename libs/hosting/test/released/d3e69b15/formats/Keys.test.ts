@@ -42,6 +42,7 @@ const keys: {
   allStreams: ["stream/"],
   discarded: ["discarded/"],
   disks: ["disks"],
+  backupTrouble: ["backup-trouble"],
   retentions: ["retention/"],
   sharedJournal: ["journal/"],
   sharedLists: ["completed/"],
