@@ -1,6 +1,6 @@
 /**
  * The two recipes for PostgreSQL, with the files and tables that their pages show. A trigger holds a transaction at a _gate_, so that
- * each kill happens at a known point.
+ * each kill happens at a known point. All tables are published, as for logical replication.
  */
 // @effect-diagnostics asyncFunction:off processEnv:off
 import * as FreePorts from "@dkv/testing/FreePorts"
@@ -33,6 +33,7 @@ const gates = `
 const setUp = async (test: TestContext) => {
   const { sql, variables } = await Postgres.start(test)
   await sql(blocksOf("sql").join("") + gates)
+  await sql("create publication everything for table orders, outbox, outbox_store, steps, invoices")
   const cwd = mkdtempSync(join(tmpdir(), "dkv-recipes-"))
   test.onTestFinished(() => rmSync(cwd, { recursive: true }))
   writeFileSync(join(cwd, "package.json"), `{"type":"module"}`)
@@ -56,6 +57,7 @@ const setUp = async (test: TestContext) => {
   return {
     cwd,
     sql,
+    node,
     dkvctl,
     dkv: (line: string) => node(`${root}/apps/node/bin/dkv.mjs`, ...line.split(" ")),
     /** Returns the function that ends the program with `kill -9`. */
@@ -106,8 +108,8 @@ it.concurrent("each order gets one run and one invoice, wherever its process is 
     await shop.open()
     await shop.settled(at + 1)
   }
-  const number = await shop.sql("select number from invoices where order_id = 3")
-  test.expect(await shop.dkvctl("workflows show Order 3 -w json")).toMatch(new RegExp(`"result":${number}\\b`))
+  const [id, number] = (await shop.sql("select order_id, number from invoices order by number desc limit 1")).split("|")
+  test.expect(await shop.dkvctl(`workflows show Order ${id} -w json`)).toMatch(new RegExp(`"result":${number}\\b`))
 
   // An order commits after a later one has got its run.
   await shop.close("slow_order")
@@ -144,5 +146,46 @@ it.concurrent(
     shop.start()
     await shop.dkvctl("workflows release --all")
     await shop.settled(124)
+  }
+)
+
+it.concurrent(
+  "new orders get their invoices after a restore of PostgreSQL, and an empty store is refused",
+  options,
+  async (test) => {
+    const shop = await setUp(test)
+    const kill = shop.start()
+    await shop.order(2)
+    await shop.settled(2)
+    await shop.sql("truncate orders, outbox, invoices, steps restart identity; alter sequence outbox_position restart")
+    await shop.order(3)
+    await shop.invoices(3)
+
+    await kill()
+    rmSync(join(shop.cwd, "data"), { recursive: true })
+    await test.expect(shop.node("main.js")).rejects.toThrow("the outbox belongs to another store")
+    await shop.invoices(3)
+  }
+)
+
+it.concurrent(
+  "a transaction fails after a caught SQL error, and one that is abandoned frees its key",
+  options,
+  async (test) => {
+    const shop = await setUp(test)
+    const run = (code: string) =>
+      shop.node(
+        "-e",
+        `const { transaction } = await import("./database.js")
+      const { once } = await import("./once.js")
+      ${code}
+      process.exit()`
+      )
+    await test.expect(run(`await transaction((db) => db.query("select 1 / 0").catch(() => {}))`)).rejects
+      .toThrow("Error: the transaction is rolled back")
+    const output = await run(`await new Promise((begun) => once("key", () => new Promise(() => begun())))
+    const attempt = () => once("key", () => "second").catch(attempt)
+    console.log(await attempt())`)
+    test.expect(output).toBe("second\n")
   }
 )

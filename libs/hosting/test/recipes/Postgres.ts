@@ -32,7 +32,10 @@ export const start = async (test: TestContext): Promise<Postgres> => {
   const variables = { PGHOST: "127.0.0.1", PGPORT: String(port), PGUSER: "test", PGDATABASE: "postgres" }
   const options = { cwd, env: { PATH: process.env.PATH, ...variables }, ...user }
   await run("initdb", ["--no-sync", "--auth=trust", "--username=test", "--locale=C", "--encoding=UTF8", "db"], options)
-  const server = spawn("postgres", ["-D", "db", "-F", "-h", "127.0.0.1", "-k", ""], { ...options, stdio: "ignore" })
+  const server = spawn("postgres", ["-D", "db", "-F", "-h", "127.0.0.1", "-k", "", "-c", "wal_level=logical"], {
+    ...options,
+    stdio: "ignore"
+  })
   const ended = once(server, "close")
   test.onTestFinished(async () => void await (server.kill("SIGQUIT"), ended))
   const sql = async (text: string) => (await run("psql", ["-XAtq", "-c", text], options)).stdout.trim()
