@@ -1,9 +1,8 @@
 // @effect-diagnostics globalDate:off
-import { expect, it, vi } from "@effect/vitest"
+import { expect, it } from "@effect/vitest"
 import { Cron, DateTime, Result } from "effect"
 import * as Dates from "../src/base/time/Dates.ts"
 import { millisOf } from "../src/base/time/Durations.ts"
-import { warned } from "../src/base/ProcessWarnings.ts"
 import * as CronExpressions from "../src/base/time/CronExpressions.ts"
 
 const day = 86_400_000
@@ -104,21 +103,28 @@ it("when the clocks change, */15 keeps its pace, and a daily time comes once", (
   expect(next("30 2 * * *", Date.UTC(2030, 2, 31))).toBe(Date.UTC(2030, 2, 31, 1, 30))
 })
 
-const warningsOf = (use: () => unknown): string => {
-  warned.clear()
-  using warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {})
-  use()
-  return warn.mock.calls.join()
-}
-
-it.each([["BST", "Asia/Dhaka"], ["ART", "Africa/Cairo"]])("the time zone %s is refused", (zone, name) => {
-  expect(() => CronExpressions.read("@daily", zone, now)).toThrow(name)
-})
+it.each([["BST", "Asia/Dhaka"], ["ART", "Africa/Cairo"], ["Etc/GMT+1", `the offset "-01:00"`]])(
+  "the time zone %s is refused",
+  (zone, name) => {
+    expect(() => CronExpressions.read("@daily", zone, now)).toThrow(name)
+  }
+)
 
 it.each([
-  ["Etc/GMT+1", /read as UTC-1/],
-  ["UTC", /^$/],
-  ["CET", /^$/]
-])("the time zone %s gets the warning %s", (zone, warning) => {
-  expect(warningsOf(() => CronExpressions.read("@daily", zone, now))).toMatch(warning)
+  ["0 6 * * 1-5", "0 6 * * MON-FRI", true],
+  ["@daily", "0 0 0 * 1-12 *", true],
+  ["0,30 * * * 7", "*/30 0-23 1-31 * SUN", false],
+  ["0,30 * * * 7", "*/30 0-23 * * SUN", true],
+  ["0 0 */2 * MON", "0 0 1-31/2 * MON", false],
+  ["0 0 1 * */2", "0 0 1 * 0,2,4,6", false],
+  ["0 6 * * 1-5", "0 7 * * 1-5", false]
+])("that %s has the times of %s is %s", (one, other, isSame) => {
+  const meaningOf = (text: string, zone: string): string =>
+    CronExpressions.meaningOf(CronExpressions.read(text, zone, now))
+  expect(meaningOf(one, "UTC") === meaningOf(other, "Etc/UTC")).toBe(isSame)
+  expect(meaningOf(one, "UTC")).not.toBe(meaningOf(one, "+01:00"))
+})
+
+it("a stored timer goes on in a zone that is refused", () => {
+  expect(CronExpressions.next(["0 0 * * *", "Etc/GMT+1"], 0)).toBe(3_600_000)
 })

@@ -36,6 +36,7 @@ tests:
       - { series: 'dkv_workflows_total{job="shop", outcome="failed"}', values: 0+5x70 }
       - { series: 'dkv_workflows_failing{job="shop"}', values: 0x9 30x10 0x50 }
       - { series: 'dkv_workflows_paused{job="shop"}', values: 0x70 }
+      - { series: 'dkv_schedules_late{job="shop"}', values: 0x70 }
       - { series: 'dkv_workflows_blocked{job="shop"}', values: 0x9 30x5 0x55 }
       - { series: 'dkv_actors_stuck{job="shop", status="blocked"}', values: 0x9 30x5 0x55 }
       - { series: 'dkv_actors_stuck{job="shop", status="running"}', values: 1x70 }
@@ -398,6 +399,19 @@ tests:
             exp_annotations:
               summary: The code of shop cannot replay some workflows.
               runbook_url: docs/alerts.md#dkvworkflowsblocked
+
+  - name: DkvSchedulesLate fires
+    interval: 1m
+    input_series:
+      - { series: 'dkv_schedules_late{job="shop"}', values: 1x90 }
+    alert_rule_test:
+      - alertname: DkvSchedulesLate
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: { job: shop, severity: warning }
+            exp_annotations:
+              summary: Schedules of shop do not start their runs on time.
+              runbook_url: docs/alerts.md#dkvscheduleslate
 
   - name: DkvActorsBlocked fires
     interval: 1m

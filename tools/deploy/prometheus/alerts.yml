@@ -225,6 +225,14 @@ groups:
           summary: "The code of {{ $labels.job }} cannot replay some workflows."
           runbook_url: docs/alerts.md#dkvworkflowsblocked
 
+      - alert: DkvSchedulesLate
+        expr: max by (job) (dkv_schedules_late) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "Schedules of {{ $labels.job }} do not start their runs on time."
+          runbook_url: docs/alerts.md#dkvscheduleslate
+
       - alert: DkvActorsBlocked
         expr: sum by (job) (dkv_actors_stuck{status=~"blocked|paused"}) > 0
         for: 10m

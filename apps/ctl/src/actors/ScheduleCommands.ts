@@ -72,7 +72,7 @@ const period = {
   from: Flag.String("from").pipe(
     Flag.withMetavar("TIME"),
     Flag.withDescription(
-      "The first time that counts, such as 2030-01-01T00:00+01:00. A day alone is its midnight in the zone of the schedule"
+      "The first time that counts, such as 2030-01-01 or 2030-01-01T02:30. Without an offset, it is in the zone of the schedule"
     )
   ),
   until: text("until", "The first time that does not count any more (default: now)", "TIME"),

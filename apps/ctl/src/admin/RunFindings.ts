@@ -1,11 +1,11 @@
-/** What `dkvctl status` finds among the runs of an application. */
+/** What `dkvctl status` finds among the runs and schedules of an application. */
 import { Phrases } from "@dkv/protocol/internal"
-import { Counts, RunHolds, type Store, type Views } from "@dkv/runtime/internal/admin"
+import { Counts, RunHolds, ScheduleQueries, type Store, type Views } from "@dkv/runtime/internal/admin"
 import { Effect } from "effect"
 import * as Text from "../terminal/Text.ts"
 
 export interface Finding {
-  readonly kind: "RunsStuck" | "RunsHeld"
+  readonly kind: "RunsStuck" | "RunsHeld" | "ScheduleLate"
   readonly severity: "note" | "warning"
   readonly members: ReadonlyArray<string>
   readonly message: string
@@ -29,6 +29,17 @@ const findingOf = ({ isRestore, name, sinceMillis }: Views.Hold): Finding => {
     )
   }
 }
+
+/** A late schedule loses work as time passes, so it fails `status --check`. */
+export const ofSchedules = (store: Store) =>
+  Effect.map(ScheduleQueries.late(store), (all) =>
+    all.map(({ name, reason }): Finding => ({
+      kind: "ScheduleLate",
+      severity: "warning",
+      members: [],
+      message: `The schedule ${name} is late.`,
+      advice: Text.oneLine(Text.encode(reason))
+    })))
 
 /** It is only a note. A deploy may wait for `status --check`, and must be able to bring the fix. */
 export const of = (store: Store) =>

@@ -33,10 +33,11 @@ export const add: (
     if (!hasReplicas && runners.length === 0) return [noRunner(store.layout.prefix)]
     return [...(yield* Shards.unreachable(store)).map(findingOf), ...ofWaiting(runners)]
   })
-  const [ofRunners, ofHolds, ofRuns] = yield* Effect.all(
+  const [ofRunners, ofHolds, ofSchedules, ofRuns] = yield* Effect.all(
     [
       orNone(findRunners),
       orNone(Effect.flatMap(open, RunFindings.ofHolds)),
+      orNone(Effect.flatMap(open, RunFindings.ofSchedules)),
       orNone(Effect.flatMap(open, RunFindings.of))
     ],
     { concurrency: "unbounded" }
@@ -45,6 +46,7 @@ export const add: (
     ...findings.filter(({ severity }) => severity !== "note"),
     ...ofRunners.filter(({ severity }) => severity !== "note"),
     ...ofHolds,
+    ...ofSchedules,
     ...ofRuns,
     ...ofRunners.filter(({ severity }) => severity === "note"),
     ...findings.filter(({ severity }) => severity === "note")

@@ -3,7 +3,7 @@ import { world } from "@dkv/fixtures/Members"
 import { Schedules } from "@dkv/hosting"
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer, Schema } from "effect"
-import { Workflow } from "effect/workflow"
+import { DurableClock, Workflow } from "effect/workflow"
 import * as Application from "./Application.ts"
 
 const Bill = Workflow.make("Bill", {
@@ -29,11 +29,28 @@ it.live("schedules are listed, paused, triggered and backfilled, also without a 
     const backfill = ["backfill", "yearly", "--from", "2020-06-01", "--until", "2023-06-01"]
     assert.strictEqual(yield* text(...backfill), "3 added, 0 skipped\n")
     yield* runner(program)
-    yield* Application.until(text("list"), (line) => line.endsWith("2022-12-31T23:00:00.000Z\tcompleted\tpaused\t0\n"))
+    yield* Application.until(text("list"), (line) => line.endsWith("\t\t\tpaused\t0\n"))
     assert.strictEqual(yield* text(...backfill), "0 added, 3 skipped\n")
     assert.deepStrictEqual(yield* json("schedules", ...backfill, "--force"), { added: 3, skipped: 0 })
     assert.isNumber((yield* json("schedules", "resume", "yearly")).nextMillis)
     assert.strictEqual(yield* exitCode("schedules", "pause", "daily"), 3)
     assert.strictEqual(yield* exitCode("schedules", "backfill", "yearly"), 2)
     assert.strictEqual(yield* exitCode("schedules", "backfill", "yearly", "--from", "yesterday"), 2)
+  }).pipe(Effect.provide(world)), 120_000)
+
+it.live("status --check fails while a schedule is late, and names its run", () =>
+  Effect.gen(function*() {
+    const { dkvctl, exitCode, runner } = yield* Application.make
+    yield* runner(Layer.merge(
+      Bill.toLayer(() => DurableClock.sleep({ name: "work", duration: "1 day" })),
+      Schedules.layer("often", { workflow: Bill, every: "1 second" })
+    ))
+    const { text } = yield* Application.until(
+      dkvctl("status", "-w", "json"),
+      ({ text }) => text.includes("ScheduleLate")
+    )
+    assert.match(text, /The schedule often is late.*its last run, Bill/s)
+    assert.strictEqual(yield* exitCode("status", "--check"), 1)
+    yield* dkvctl("schedules", "pause", "often")
+    assert.notInclude((yield* dkvctl("status", "-w", "json")).text, "ScheduleLate")
   }).pipe(Effect.provide(world)), 120_000)

@@ -2,7 +2,7 @@
 // @effect-diagnostics asyncFunction:off
 import { expect, it, vi } from "@effect/vitest"
 import { z } from "zod"
-import { actor, schedule, type Scheduled, workflow } from "../../src/promise.ts"
+import { actor, event, schedule, type Scheduled, workflow } from "../../src/promise.ts"
 import { simulate } from "../../src/simulation.ts"
 import { serveTest } from "../../src/testing.ts"
 
@@ -93,6 +93,88 @@ it("a deploy changes a schedule, and removes it", async () => {
   await app.deploy({ workflows: [Billing] })
   await app.skip("4 days")
   expect([days.length, (await app.schedules.list()).items]).toEqual([2, []])
+  await app.deploy(program)
+  await app.skip("1 day")
+  expect(days.slice(2)).toEqual(["01-13"])
+})
+
+it.each(
+  [["all", ["01-05", "01-06", "01-07"]], ["latest", ["01-07"]], ["none", []]] as const
+)(
+  "the times of a hold are missed ones, so %s of them start at the release, without a report",
+  async (missed, times) => {
+    for (const overlap of ["wait", "allow"] as const) {
+      const { Billing, days } = billing()
+      const onTrouble = vi.fn()
+      const schedules = [schedule("s", { workflow: Billing, cron: "@daily", missed, overlap })]
+      await using app = await serveTest({ workflows: [Billing], schedules, onTrouble, now })
+      await app.workflows.hold(Billing)
+      await app.skip("3 days")
+      await app.workflows.release(Billing)
+      await app.skip("5 seconds")
+      expect([days.toSorted(), onTrouble.mock.calls]).toEqual([times, []])
+    }
+  }
+)
+
+it.each(
+  [{}, { overlap: "skip" }, { missed: "latest" }, { missed: "none" }] as const
+)(
+  "a schedule with %o is reported once when a run holds up two of its times, and again the next time",
+  async (options) => {
+    const Approved = event("Approved")
+    const stuck = ["s/2030-01-04T13:00:00Z", "s/2030-01-04T18:00:00Z"]
+    const Payout = workflow("Payout", {
+      key,
+      run: async (run, { key }) => void (stuck.includes(key) && await run.wait(Approved))
+    })
+    const ids: Array<string> = []
+    await using app = await serveTest({
+      workflows: [Payout],
+      schedules: [schedule("s", { workflow: Payout, every: "1 hour", ...options })],
+      onTrouble: ({ id, kind, title }) => void ids.push(`${kind}: ${title}: ${id}`),
+      now
+    })
+    const reports = stuck.map((id) => `schedule: the schedule s is late: ${id}`)
+    await app.skip("170 minutes")
+    expect(ids).toEqual([])
+    await app.skip("2 hours")
+    expect(ids).toEqual(reports.slice(0, 1))
+    await app.emit(Payout, stuck[0]!, Approved)
+    await app.skip("4 hours")
+    expect(ids).toEqual(reports)
+  }
+)
+
+it("a schedule whose runs take too long is reported, although none takes two of its times", async () => {
+  const { Billing } = billing("90 minutes")
+  const onTrouble = vi.fn()
+  const schedules = [schedule("s", { workflow: Billing, every: "1 hour" })]
+  await using app = await serveTest({ workflows: [Billing], schedules, onTrouble, now })
+  await app.skip("7 hours")
+  expect(onTrouble).toHaveBeenCalledOnce()
+})
+
+it("a backfill takes local times and now, also after a rewording, and is not the last run", async () => {
+  const { Billing, days, program } = billing()
+  await using app = await serveTest({ ...program, now })
+  await app.skip("1 day")
+  const reworded = schedule("nightly", { workflow: Billing, cron: "30 0 * * SUN-SAT", timeZone: "Europe/Zurich" })
+  await app.deploy({ ...program, schedules: [reworded] })
+  expect(await app.schedules.backfill("nightly", { from: "2030-01-03 00:30", until: "now" }))
+    .toEqual({ added: 2, skipped: 1 })
+  await expect(app.schedules.backfill("nightly", { from: "2029-02-30 00:30" })).rejects.toThrow("is no date")
+  await app.skip("1 minute")
+  expect(days).toEqual(["01-05", "01-03", "01-04"])
+  expect((await app.schedules.show("nightly")).last).toMatchObject({ key: "nightly/2030-01-04T23:30:00Z" })
+})
+
+it("a time zone may be an offset", async () => {
+  const { Billing, days } = billing()
+  const schedules = [schedule("s", { workflow: Billing, cron: "30 23 * * *", timeZone: "-01:00" })]
+  await using app = await serveTest({ workflows: [Billing], schedules, now })
+  await app.skip("1 day")
+  expect([days, (await app.schedules.show("s")).last?.key]).toEqual([["01-04"], "s/2030-01-05T00:30:00Z"])
 })
 
 it("a payload passes the schema of its workflow, and keeps its types", async () => {

@@ -29,10 +29,17 @@ export interface Progress extends Declared {
   /** A deploy has changed its timing then. `ran` does not show which earlier times of the present timing have run. */
   readonly retimedAt?: number | undefined
   readonly last?: Last | undefined
+  /** While `last` is from a backfill: the last run that was not. */
+  readonly beforeBackfill?: Last | undefined
+  /** Since when its times wait, and whether that is reported (`Lateness.ts`). */
+  readonly behindSince?: number | undefined
+  readonly isLate?: true | undefined
   /** The rate allows no start before this time. */
   readonly restsUntil?: number | undefined
   readonly pausedAt?: number | undefined
   readonly removedAt?: number | undefined
+  /** Only a script may have lacked it. So its times since the removal are missed ones, and are not left out. */
+  readonly mayReturn?: true | undefined
 }
 
 /** The times of a timing after one time, and up to another. It has at least one. */
@@ -71,15 +78,18 @@ export const define = (before: Progress | undefined, declared: Declared, now: nu
     ...moved,
     ...declared,
     ...!isSameTiming && hasPast && { ran, retimedAt: moved.cursor },
-    removedAt: undefined
+    removedAt: undefined,
+    mayReturn: undefined
   }
 }
 
-/** It keeps the times that have run, and its pause, in case that it is declared again. */
-export const remove = (progress: Progress, now: number): Progress => ({
-  ...cancel(progress),
-  backlog: [],
-  removedAt: now
+/** It keeps its record, its pause and the times that wait, in case that it is declared again. */
+export const remove = (progress: Progress, now: number): Progress => ({ ...progress, removedAt: now, mayReturn: true })
+
+/** The times since the removal are left out. Those that were due before it still run if the schedule returns. */
+export const confirmRemoval = (progress: Progress): Progress => ({
+  ...moveCursor(progress, progress.removedAt!),
+  mayReturn: undefined
 })
 
 export const pause = (progress: Progress, now: number): Progress => ({
@@ -157,11 +167,19 @@ export const backfillCount = ({ backfills }: Progress): number => backfills.redu
 export const nextTime = ({ backlog: [first], cursor, definition }: Progress): number =>
   Timing.nextOf(first?.timing ?? definition.timing)(first?.after ?? cursor)
 
+export const hasWaiting = (progress: Progress, now: number): boolean =>
+  progress.triggers.length + progress.backfills.length > 0 ||
+  (progress.pausedAt === undefined && nextTime(progress) <= now)
+
+/** The last run that is not from a backfill. */
+export const lastRun = ({ beforeBackfill, last }: Progress): Last | undefined =>
+  last?.cause === "backfill" ? beforeBackfill : last
+
 /** Puts the times that are due into the backlog. Beyond its limit, the newest are left out, and a backfill can start them. */
 export const moveCursor = (progress: Progress, now: number): Progress => {
   const { backlog, cursor, definition: { timing }, pausedAt = now, removedAt } = progress
   const to = Math.min(pausedAt, now)
-  const isOwed = removedAt === undefined && Timing.nextOf(timing)(cursor) <= to
+  const isOwed = (removedAt === undefined || progress.mayReturn) && Timing.nextOf(timing)(cursor) <= to
   const last = backlog.at(-1)
   const joined = last?.to === cursor && Timing.isSame(last.timing, timing)
     ? backlog.with(-1, { ...last, to })

@@ -5,14 +5,14 @@
 import * as Limits from "@dkv/shards/base/Limits"
 import { keyOf, type Scheduled, triggerKeyOf } from "./Definition.ts"
 import * as Periods from "./Periods.ts"
-import { type Batch, type Last, moveCursor, type Progress } from "./Progress.ts"
+import { type Batch, type Last, lastRun, moveCursor, type Progress } from "./Progress.ts"
 import * as Timing from "./Timing.ts"
 
 export interface Situation {
   readonly now: number
   /** The last run has not finished. */
   readonly isWorking: boolean
-  /** The end of the last hold of its workflow, or infinity during one. A run that was held is no reason to skip a time. */
+  /** The end of the last hold of its workflow. A run that was held is no reason to skip a time. */
   readonly heldUntil: number
 }
 
@@ -92,8 +92,9 @@ const take = (progress: Progress, next: Timing.Next, now: number): Taken | undef
   const { backfills, backlog, cursor, definition: { timing, workflow }, name, pausedAt, triggers } = progress
   const taken = (left: Progress, from: Timing.Timing, due: number, cause: Last["cause"], isForced = false): Taken => {
     const key = cause === "trigger" ? triggerKeyOf(name, due) : keyOf(name, due)
+    const beforeBackfill = cause === "backfill" ? lastRun(left) : undefined
     return {
-      progress: { ...left, last: { workflow, key, due, startedAt: now, cause } },
+      progress: { ...left, beforeBackfill, last: { workflow, key, due, startedAt: now, cause } },
       start: { key, due: Timing.localText(from, due), isForced }
     }
   }

@@ -29,10 +29,15 @@ export const read = ({ client, layout }: Store, name: string): Effect.Effect<Fou
   Effect.map(client.get(layout.schedule(name)), (stored) => Option.getOrUndefined(Option.map(stored, decode)))
 
 /** Adds a change from outside of its actor to a commit, with a message that wakes the actor. `revision` is 0 for a new schedule. */
-export const write = (layout: Layout, changes: Changes, { progress, revision, shardId }: Found, id: string): void => {
+export const write = (layout: Layout, changes: Changes, found: Found, id: string): void => {
+  const { progress, revision, shardId } = found
   const key = layout.schedule(progress.name)
   changes.expected.set(key, revision)
   changes.writes.set(key, Records.encode({ shardId, progress } satisfies Stored))
+  wake(layout, changes, found, id)
+}
+
+export const wake = (layout: Layout, changes: Changes, { progress, shardId }: Stored, id: string): void => {
   const name = { requestId: id, address: { shardId, entityType: type, entityId: progress.name }, tag }
   const payload: Message = { name: "tick", input: 0 }
   const message: Records.Request = { envelope: { _tag: "Request", ...name, payload, headers: {} }, isSingle: true }

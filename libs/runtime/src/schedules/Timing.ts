@@ -13,7 +13,9 @@ export const nextOf = (timing: Timing): Next =>
     ? CronExpressions.nextOf(timing.cron)
     : (after) => (Math.floor(after / timing.everyMillis) + 1) * timing.everyMillis
 
-export const isSame = (one: Timing, other: Timing): boolean => JSON.stringify(one) === JSON.stringify(other)
+export const isSame = (one: Timing, other: Timing): boolean =>
+  JSON.stringify(one) === JSON.stringify(other) ||
+  ("cron" in one && "cron" in other && CronExpressions.meaningOf(one.cron) === CronExpressions.meaningOf(other.cron))
 
 /** The last time up to `until`. `first` is a time that is not later. It needs few steps, however many times lie between. */
 export const lastOf = (next: Next, first: number, until: number): number => {
@@ -42,8 +44,8 @@ const zonedIn = (name: string): (time: number) => DateTime.Zoned => {
   return (time) => DateTime.setZone(DateTime.makeUnsafe(time), zone)
 }
 
-/** The beginning of a day such as `2030-01-04` in the zone of a timing. `midnight` is that in UTC. */
-export const startOfDay = (timing: Timing, midnight: number): number =>
+/** The moment at which the clocks in the zone of a timing show what those in UTC show at `time`. */
+export const inZone = (timing: Timing, time: number): number =>
   "cron" in timing
-    ? DateTime.toEpochMillis(DateTime.makeZonedUnsafe(midnight, { timeZone: timing.cron[1], adjustForTimeZone: true }))
-    : midnight
+    ? DateTime.toEpochMillis(DateTime.makeZonedUnsafe(time, { timeZone: timing.cron[1], adjustForTimeZone: true }))
+    : time

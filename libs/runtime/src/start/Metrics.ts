@@ -1,5 +1,4 @@
 /** The metrics of a runner or a caller (`docs/reference/metrics.md`). Effect's `ClusterMetrics` has the shards and the entities. */
-import type { ClientError } from "@dkv/client"
 import { Monotonic } from "@dkv/protocol"
 import { Durations, Metrics } from "@dkv/telemetry"
 import { Cause, Deferred, Effect, Exit, Schedule, Scope } from "effect"
@@ -13,6 +12,7 @@ import type { Commits, Failure } from "@dkv/shards/storage/Commits"
 import type { Store } from "@dkv/shards/storage/Store"
 import * as Usage from "@dkv/shards/storage/space/Usage"
 import * as Counts from "../admin/Counts.ts"
+import * as ScheduleActions from "../admin/schedules/ScheduleActions.ts"
 
 const countIntervalMillis = 30_000
 
@@ -89,7 +89,7 @@ export const ofHost = (host: Host): Effect.Effect<void, never, Scope.Scope> =>
 export const ofStore = ({ client, layout }: Store): Effect.Effect<never> =>
   Effect.scoped(Effect.flatMap(Metrics.publisher, (publish) => {
     const counts = new Map<string, number>()
-    const gauge = (name: string, help: string, read: Effect.Effect<number, ClientError>) =>
+    const gauge = (name: string, help: string, read: Effect.Effect<number, unknown>) =>
       Effect.map(read, (count) => {
         if (!counts.has(name)) publish.gauge(name, help, () => counts.get(name)!)
         counts.set(name, count)
@@ -105,7 +105,8 @@ export const ofStore = ({ client, layout }: Store): Effect.Effect<never> =>
         "dkv_actors_failed_messages",
         "Failed messages of the application.",
         client.count({ prefix: layout.allFinished("failed") })
-      )
+      ),
+      gauge("dkv_schedules_late", "Schedules that are late.", ScheduleActions.checkAll({ client, layout }))
     ]).pipe(Effect.ignore, Effect.andThen(Effect.sleep(countIntervalMillis)), Effect.forever)
   }))
 

@@ -1,11 +1,13 @@
 /** Schedules on several runners: in deploys, outages, holds, a full store and a restore. */
 import { ClientError } from "@dkv/client"
 import * as Limits from "@dkv/shards/base/Limits"
+import * as Records from "@dkv/shards/storage/Records"
 import { assert } from "@effect/vitest"
-import { Clock, Deferred, Effect, Layer, Schema, Stream } from "effect"
+import { Clock, Deferred, Effect, Layer, Metric, Schema, Stream } from "effect"
 import { Workflow } from "effect/workflow"
 import { Actors, Schedules, Workflows } from "../../src/index.ts"
 import * as App from "../../src/promise/App.ts"
+import * as StoredSchedules from "../../src/schedules/StoredSchedules.ts"
 import * as Backups from "../Backups.ts"
 import * as Runners from "../Runners.ts"
 import { failureOf, test } from "../Virtual.ts"
@@ -70,14 +72,13 @@ test(
 
 test("the same holds for a removal, also if the old runner is only cut off", () =>
   Effect.gen(function*() {
-    const { keys, releases, run, runner } = yield* open
+    const { releases, run, runner } = yield* open
     const old = yield* runner("old")
     const next = yield* runner()
     assert.deepStrictEqual(yield* releases, ["old"])
     yield* Effect.andThen(old.setCut(true), Effect.sleep(2 * Limits.leaseMillis))
     assert.isEmpty(yield* releases)
     assert.include(yield* failureOf(run(Schedules.show("bills"))), "a deploy has removed it")
-    assert.isEmpty(yield* keys("shard/"))
     yield* old.setCut(false)
     assert.isEmpty(yield* releases)
     yield* next.stop
@@ -116,6 +117,48 @@ test(
     }),
   400_000
 )
+
+test("a script without the schedule drops no time from before, during or after it", () =>
+  Effect.gen(function*() {
+    const { isWhole, runner } = yield* open
+    for (const release of ["old", undefined]) {
+      const { stop } = yield* runner(release)
+      yield* Effect.all([Effect.sleep(3000), stop, Effect.sleep(5000)])
+    }
+    yield* Effect.andThen(runner("old"), isWhole)
+  }), 120_000)
+
+test("a rolling deploy that adds a workflow with its schedule reports no lateness", () =>
+  Effect.gen(function*() {
+    const { code, process, seen } = yield* open
+    const titles: Array<string> = []
+    const onTrouble = ({ title }: { readonly title: string }): void => void titles.push(title)
+    const old = yield* process(App.layerOf({ layer: Layer.empty, onTrouble }))
+    yield* process(App.layerOf({ layer: code("new"), onTrouble }))
+    yield* Effect.sleep(60_000)
+    assert.isBelow(seen.length, 30)
+    yield* Effect.andThen(old.stop, Runners.until(Effect.void, () => seen.length > 90))
+    assert.isEmpty(titles.filter((title) => title.startsWith("the schedule")))
+  }), 240_000)
+
+test("a schedule that a wrong clock has silenced is reported once, and counted", () =>
+  Effect.gen(function*() {
+    const { client, code, process } = yield* open
+    const errors: Array<string> = []
+    const layer = code("old", { every: "1 day" })
+    const { actors: { store } } = yield* process(
+      App.layerOf({ layer, onTrouble: ({ error }) => void errors.push(error) })
+    )
+    yield* Effect.sleep(5000)
+    // This is what a clock leaves that was some days ahead.
+    const { progress, shardId } = (yield* StoredSchedules.read(store, "bills"))!
+    const cursor = progress.cursor + 3 * 86_400_000
+    yield* client.put(store.layout.schedule("bills"), Records.encode({ shardId, progress: { ...progress, cursor } }))
+    yield* Effect.sleep(70_000)
+    assert.lengthOf(errors, 1)
+    assert.include(errors[0], "Correct the clock")
+    assert.deepInclude((yield* Metric.snapshot).find(({ id }) => id === "dkv_schedules_late")?.state, { value: 1 })
+  }).pipe(Effect.provideService(Metric.MetricRegistry, new Map())), 240_000)
 
 test("a runner of another shard group removes nothing", () =>
   Effect.gen(function*() {

@@ -146,7 +146,6 @@ describe("while the last run works", () => {
     assert.deepStrictEqual([filled.run(0), filled.run(1, working), filled.run(1.6, {}, 1.9)], [[-1], [], [1]])
     const held = new Stage({ overlap: "skip" })
     held.run(1)
-    held.run(2, { ...working, heldUntil: Infinity }, 3.1)
     held.run(3.2, { ...working, heldUntil: 3.2 * minute }, 3.3)
     assert.deepStrictEqual(held.run(3.4), [2, 3])
   })
@@ -169,10 +168,21 @@ describe("changes", () => {
     assert.deepStrictEqual(stage.run(7.5, {}, 8), [1, 2, 8])
   })
 
+  it("a removal keeps the times that were due before it, and later ones until it is certain", () => {
+    for (const [isCertain, times] of [[true, [1, 2]], [false, [1, 2, 3, 4]]] as const) {
+      const stage = new Stage()
+      stage.apply(Progress.remove, 2.5)
+      if (isCertain) stage.apply(Progress.confirmRemoval, 4)
+      stage.deploy({}, 4.2)
+      assert.deepStrictEqual<unknown>(stage.run(4.2), times)
+    }
+  })
+
   it("a schedule that is declared again leaves out the times between, and knows what has run", () => {
     const stage = new Stage()
     stage.run(2)
     stage.apply(Progress.remove, 2.5)
+    stage.apply(Progress.confirmRemoval, 4)
     stage.deploy({}, 4.5)
     assert.deepStrictEqual(stage.run(5), [5])
     stage.backfill(1, 5, 5.5)

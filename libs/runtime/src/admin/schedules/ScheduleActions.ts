@@ -12,12 +12,12 @@ import * as Timing from "../../schedules/Timing.ts"
 import { AdminError } from "../AdminError.ts"
 import { attempt, type Failure } from "../Application.ts"
 import { type Operator, withIds } from "../runs/RunRepairs.ts"
-import { find, type Schedule, viewOf } from "./ScheduleQueries.ts"
+import { find, late, type Schedule, viewOf } from "./ScheduleQueries.ts"
 
 export interface Backfill {
-  /** The first time that counts, such as `"2030-01-01T00:00+01:00"`. A day alone is its midnight in the zone of the schedule. */
+  /** The first time that counts, such as `"2030-01-01"` or `"2030-01-01 02:30"`. Without an offset, it is in the zone of the schedule. */
   readonly from: Date | number | string
-  /** The first time that does not count any more. Default: now. */
+  /** The first time that does not count any more. Default `"now"`. */
   readonly until?: Date | number | string | undefined
   /** Also starts the times that have run. Default false. */
   readonly force?: boolean | undefined
@@ -44,6 +44,13 @@ export const resume = (operator: Operator, name: string): Effect.Effect<Schedule
 
 export const cancel = (operator: Operator, name: string): Effect.Effect<Schedule, Failure> =>
   control(operator, name, Progress.cancel)
+
+/** Counts the schedules that are late. The timer of one that a wrong clock has silenced is far ahead, so this wakes it for its report. */
+export const checkAll = Effect.fnUntraced(function*(operator: Operator): Effect.fn.Return<number, Failure> {
+  const all = yield* late(operator)
+  for (const { isReported, name } of all) if (!isReported) yield* control(operator, name, (progress) => progress)
+  return all.length
+})
 
 export const trigger = (operator: Operator, name: string): Effect.Effect<Triggered, Failure> =>
   Effect.map(
@@ -76,19 +83,25 @@ export const backfill = Effect.fnUntraced(
 
 const synonyms = { from: /^(?:start\w*|since)$/, until: /^(?:end\w*|to)$/ }
 
-const isDay = (given: unknown): boolean => typeof given === "string" && /^\d{4}-\d\d-\d\d$/.test(given.trim())
+const isNow = (given: unknown): boolean => typeof given === "string" && /^\s*now\s*$/i.test(given)
+
+/** A day, or a time without an offset. */
+const local = /^\s*(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?))?\s*$/i
 
 const check = (options: Backfill, timing: Timing.Timing, now: number) =>
   Result.gen(function*() {
     const mistake = mistyped("the backfill", options, ["from", "until", "force"], synonyms)
     if (mistake !== undefined) return yield* Result.fail(mistake)
-    const read = (name: string, given: unknown) =>
-      Result.mapBoth(Dates.millisOf(name, given, now), {
-        onSuccess: (millis) => isDay(given) ? Timing.startOfDay(timing, millis) : Math.ceil(millis),
-        onFailure: ({ message }) => message
-      })
+    const read = (name: string, given: unknown): Result.Result<number, string> => {
+      const [, day, time = "00:00"] = typeof given === "string" && local.exec(given) || []
+      return Dates.millisOf(name, `${day}T${time}Z`, now).pipe(
+        Result.map((millis) => Timing.inZone(timing, millis)),
+        Result.orElse(() => isNow(given) ? Result.succeed(now) : Dates.millisOf(name, given, now)),
+        Result.mapBoth({ onSuccess: Math.ceil, onFailure: ({ message }) => message })
+      )
+    }
     const from = yield* read("from", options?.from)
-    const until = options.until === undefined ? now + 1 : yield* read("until", options.until)
+    const until = options.until === undefined || isNow(options.until) ? now + 1 : yield* read("until", options.until)
     const { force = false } = options
     if (typeof force !== "boolean") return yield* Result.fail(`force is ${shown(force)}: write true or false`)
     if (from > now) {

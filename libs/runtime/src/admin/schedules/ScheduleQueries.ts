@@ -1,12 +1,13 @@
 /** Schedules as an operator sees them. To read them needs no runner. */
 import type { ClientError } from "@dkv/client"
-import { Effect } from "effect"
+import { Clock, Effect, Stream } from "effect"
 import { shown } from "@dkv/shards/base/ValueText"
 import type { Store } from "@dkv/shards/storage/Store"
 import * as Format from "@dkv/workflows/journal/Format"
 import * as RunRequests from "@dkv/workflows/requests/RunRequests"
 import * as Progress from "../../schedules/Progress.ts"
 import { executionIdOf } from "../../schedules/Definition.ts"
+import * as Lateness from "../../schedules/Lateness.ts"
 import * as StoredSchedules from "../../schedules/StoredSchedules.ts"
 import { AdminError } from "../AdminError.ts"
 import type { Failure } from "../Application.ts"
@@ -26,7 +27,7 @@ export interface Schedule {
   readonly pausedMillis?: number
   /** The next of its own times. One in the past waits, as for the last run. A paused schedule has none. */
   readonly nextMillis?: number
-  /** The run that it has started last. */
+  /** The run that it has started last. Those of backfills do not count. */
   readonly last?: LastRun
   /** The times of backfills and triggers that have not started. */
   readonly waiting: number
@@ -43,6 +44,22 @@ export interface LastRun {
   /** Missing once the run is removed. */
   readonly status?: Status
 }
+
+export interface Late {
+  readonly name: string
+  readonly reason: string
+  readonly isReported: boolean
+}
+
+/** Those that are late by two of their times, or silenced by a wrong clock. */
+export const late = Effect.fnUntraced(function*({ client, layout }: Store): Effect.fn.Return<Array<Late>, ClientError> {
+  const all = yield* Stream.runCollect(Stream.map(client.stream({ prefix: layout.schedules }), StoredSchedules.decode))
+  const now = yield* Clock.currentTimeMillis
+  return all.flatMap(({ progress }) => {
+    const reason = Lateness.reasonOf(progress, now)
+    return reason === undefined ? [] : [{ name: progress.name, reason, isReported: progress.isLate === true }]
+  })
+})
 
 /** By name. */
 export const list = (store: Store, paging: Pages.Paging): Effect.Effect<Pages.Page<Schedule>, Failure> =>
@@ -73,7 +90,8 @@ export const find = Effect.fnUntraced(
 
 export const viewOf = Effect.fnUntraced(
   function*(store: Store, progress: Progress.Progress): Effect.fn.Return<Schedule, ClientError> {
-    const { definition: { missed, overlap, timing, workflow }, last, name, pausedAt, triggers } = progress
+    const { definition: { missed, overlap, timing, workflow }, name, pausedAt, triggers } = progress
+    const last = Progress.lastRun(progress)
     return {
       name,
       workflow,

@@ -1,6 +1,5 @@
 /** Cron expressions as people write them. A timer stores a form that Effect's `Cron` parses, so that each release can read it. */
 import { Cron, DateTime, Option, Result } from "effect"
-import * as ProcessWarnings from "../ProcessWarnings.ts"
 import * as ValueText from "../ValueText.ts"
 
 export type Stored = readonly [expression: string, timeZone: string]
@@ -50,6 +49,18 @@ export const nextOf = ([expression, timeZone]: Stored): (after: number) => numbe
 }
 
 export const next = (stored: Stored, after: number): number => nextOf(stored)(after)
+
+/** It is the same for all wordings of the same times, such as `1-5` and `MON-FRI`, or `*` and `0-59`. */
+export const meaningOf = ([expression, timeZone]: Stored): string => {
+  const { days, hours, minutes, months, seconds, weekdays } = Cron.parseUnsafe(expression)
+  const flags = (set: ReadonlySet<number>, min: number, max: number): Array<boolean> =>
+    Array.from({ length: max - min + 1 }, (_, at) => set.size === 0 || set.has(min + at))
+  // A date must fit both its day and its weekday if one of these fields begins with `*`.
+  const needsBoth = days.size === 0 || weekdays.size === 0 || /(?:^|\s)\*\S*(?:\s+\S+\s+\S+)?$/.test(expression.trim())
+  const dates = flags(days, 1, 31).map((day) => flags(weekdays, 0, 6).map((is) => needsBoth ? day && is : day || is))
+  const times = [flags(seconds, 0, 59), flags(minutes, 0, 59), flags(hours, 0, 23), flags(months, 1, 12)]
+  return JSON.stringify([dates, times, zoneNameOf(timeZone)])
+}
 
 /** No zone moves its clocks by this much for daylight saving time. */
 const shiftMillisMax = 3 * 3_600_000
@@ -141,15 +152,14 @@ const checkZone = (timeZone: string): void => {
   if (Option.isNone(zone)) throw new Error(`the time zone ${ValueText.shown(timeZone)} is unknown: ${remedy}`)
   // BST is in Bangladesh, ART in Egypt, ECT in France, and EST has no summer time.
   if (/^(?:[a-z]st|act|art|ect)$/i.test(timeZone)) {
-    const name = new Intl.DateTimeFormat("en", { timeZone }).resolvedOptions().timeZone
-    throw new Error(`the time zone "${timeZone}" would be read as ${name}: ${remedy}`)
+    throw new Error(`the time zone "${timeZone}" would be read as ${zoneNameOf(timeZone)}: ${remedy}`)
   }
   // These names have the sign of POSIX, which is the opposite of the usual one.
   const [, sign, hours] = /^Etc\/GMT([+-])([1-9]\d?)$/i.exec(timeZone) ?? []
   if (sign !== undefined) {
-    ProcessWarnings.warn(
-      timeZone,
-      `the time zone "${timeZone}" is read as UTC${sign === "+" ? "-" : "+"}${hours}: ${remedy}`
-    )
+    const offset = `${sign === "+" ? "-" : "+"}${hours!.padStart(2, "0")}:00`
+    throw new Error(`the time zone "${timeZone}" would be read as UTC${offset}: ${remedy}, or the offset "${offset}"`)
   }
 }
+
+const zoneNameOf = (timeZone: string): string => new Intl.DateTimeFormat("en", { timeZone }).resolvedOptions().timeZone
