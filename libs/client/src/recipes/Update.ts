@@ -1,6 +1,6 @@
 /**
  * Changes a value depending on its present one, as one atomic step. Reads it, and writes only if the key has not
- * changed since.
+ * changed since. The key keeps its lease or its time to live.
  */
 import { Effect, Option } from "effect"
 import type { CallOptions } from "../arguments/CallOptions.ts"
@@ -8,6 +8,7 @@ import type { Client } from "../Client.ts"
 import { ClientError } from "../ClientError.ts"
 import * as Limits from "../Limits.ts"
 import type { Bytes } from "../keys/Range.ts"
+import * as Transaction from "../keys/Transaction.ts"
 
 /** What a new value is made from. */
 export interface Current {
@@ -33,23 +34,18 @@ export const update: <A, E, R>(
   change: (current: Current) => Effect.Effect<Next<A> | undefined, E, R>,
   options?: CallOptions
 ) => Effect.Effect<A | undefined, ClientError | E, R> = Effect.fnUntraced(function*(client, key, change, options) {
-  const read = Effect.map(
-    client.get(key, options),
-    Option.match({
-      onNone: (): Current => ({ value: Option.none(), modRevision: 0 }),
-      onSome: ({ modRevision, value }): Current => ({ value: Option.some(value), modRevision })
-    })
-  )
-  let current = yield* read
   for (let attempt = 0; attempt < Limits.updateAttemptsMax; attempt++) {
-    const next = yield* change(current)
+    const { lease = 0, modRevision = 0, value } = Option.getOrUndefined(yield* client.get(key, options)) ?? {}
+    const next = yield* change({ value: Option.fromUndefinedOr(value), modRevision })
     if (next === undefined) return undefined
-    const swap = yield* client.compareAndSwap(key, current.modRevision, next.value, options)
-    if (swap.succeeded) return next.result
-    const found = Option.getOrUndefined(swap.current)
-    // the reply includes short values only
-    if (found !== undefined && Option.isNone(found.value)) current = yield* read
-    else current = { value: found?.value ?? Option.none(), modRevision: found?.modRevision ?? 0 }
+    // A store without leases may have no transactions either.
+    const { succeeded } = lease === 0
+      ? yield* client.compareAndSwap(key, modRevision, next.value, options)
+      : yield* client.transact({
+        if: [Transaction.modRevision(key, "=", modRevision)],
+        then: { put: Transaction.put(key, next.value, { keepLease: true }) }
+      }, options)
+    if (succeeded) return next.result
   }
   return yield* new ClientError({
     reason: "Busy",

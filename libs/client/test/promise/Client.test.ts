@@ -20,6 +20,15 @@ const untilCount = async (client: Client, prefix: string, count: number): Promis
 }
 
 describe("the client with promises", () => {
+  test("modify keeps the lease or the time to live of its key", async (client) => {
+    for (const lasting of [{ ttl: "1 hour" }, { lease: (await client.grantLease("1 hour")).id }] as const) {
+      await client.put("k", "", lasting)
+      const { lease } = (await client.get("k"))!
+      await Promise.all([1, 2, 3].map(() => client.modify("k", (old) => `${old}x`)))
+      assert.deepStrictEqual([await client.getString("k"), (await client.get("k"))!.lease], ["xxx", lease])
+    }
+  })
+
   test("returns plain values, with undefined for what is not there", async (client) => {
     const { revision } = await client.put("a", "1")
     expectTypeOf(await client.getString("a")).toEqualTypeOf<string | undefined>()
