@@ -21,9 +21,7 @@ export const fill = async (rest: Rest): Promise<void> => {
   for (const id of [1, 2, 3]) {
     await rest("POST /v1/leases", { id, ttl: `${id}h` })
     await put(`services/web/web-${id}`, `10.0.0.${id}:8080`, { lease: id })
-    await rest("POST /v1/locks/scheduler", { lease: id, value: `web-${id}`, wait: "0s" }).catch((error) => {
-      if (!String(error).includes("keeps its place")) throw error
-    })
+    await put(`scheduler/${id}`, `web-${id}`, { lease: id })
   }
   await rest("POST /v1/locks/jobs/backup", { lease: 2 })
   for (const name of ["root", "reader"]) await rest("POST /v1/users", { name, password: `${name}-secret` })

@@ -89,7 +89,7 @@ export const locks = HttpApiGroup.make("locks").add(
     error
   }).annotateMerge(about(
     "Take a lock, or win an election",
-    "Each rival needs its own lease. Without tryOnce, after an error the lease may keep its place in the queue: repeat the request, or release the lock."
+    "Each rival needs its own lease. Without tryOnce, after an error other than 409 the lease may keep its place in the queue: repeat the request, or release the lock."
   )),
   HttpApiEndpoint.get("list", "/locks", {
     query: { ...queryBytes("name", "Only this lock"), after: optional(LeaseIdOrZero, "The next of the page before") },

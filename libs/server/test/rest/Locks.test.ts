@@ -29,13 +29,13 @@ onBothVersions((test) => {
     assert.deepStrictEqual(await ok("POST /v1/locks/a", { lease: holder.lease, tryOnce: true }), holder)
     assert.strictEqual(await status("POST /v1/locks/a", { lease: waiter, tryOnce: true }), 409)
     await ok(`DELETE /v1/locks/a?lease=${holder.lease}`)
-    assert.strictEqual(await status("POST /v1/locks/a", { lease: other, tryOnce: true }), 409)
-    assert.strictEqual(await status("POST /v1/locks/a", { lease: waiter, tryOnce: true }), 200)
+    assert.strictEqual(await status("POST /v1/locks/a", { lease: other, tryOnce: true }), 200)
+    assert.strictEqual(await status("POST /v1/locks/a", { lease: waiter, tryOnce: true }), 409)
     assert.strictEqual(await status("POST /v1/locks/c", { lease: 99, tryOnce: true }), 404)
     assert.strictEqual(await status("POST /v1/locks/c", { lease: 1, tryOnce: true, wait: "1s" }), 400)
   })
 
-  test("a lease keeps its place after its wait has passed, and after its caller has left", async (web, address) => {
+  test("a lease leaves the queue with 409, and keeps its place after its caller has left", async (web, address) => {
     const { ok, status, watch } = web
     for (const id of [1, 2, 3]) await ok("POST /v1/leases", { id, ttl: "1h" })
     await ok("POST /v1/locks/a", { lease: 1 })
@@ -47,9 +47,22 @@ onBothVersions((test) => {
     leaving.destroy()
     await left
     assert.strictEqual(await status("POST /v1/locks/a", { lease: 3, wait: "20ms" }), 409)
-    assert.deepStrictEqual(await lineOf(web), [1, 2, 3])
+    assert.deepStrictEqual(await lineOf(web), [1, 2])
     await ok("DELETE /v1/locks/a?lease=1")
     assert.strictEqual((await ok("GET /v1/locks/a")).lease, 2)
+  })
+
+  test("a request that gets 409 leaves the place of its lease to a later request", async (web) => {
+    const { ok, status, watch } = web
+    for (const id of [1, 2]) await ok("POST /v1/leases", { id, ttl: "1h" })
+    await ok("POST /v1/locks/a", { lease: 1 })
+    const next = await watch("key=a/2")
+    const earlier = status("POST /v1/locks/a", { lease: 2, wait: "2s" })
+    await next().then(next)
+    const later = status("POST /v1/locks/a", { lease: 2, wait: "1h" })
+    assert.strictEqual(await earlier, 409)
+    await ok("DELETE /v1/locks/a?lease=1")
+    assert.strictEqual(await later, 200)
   })
 })
 

@@ -21,12 +21,12 @@ const queuesOf = ({ locks }: any) =>
   )
 
 test("locks are listed with their queues, without other keys and without the locks below them", async (web) => {
-  const { ask, ok } = web
+  const { ok } = web
   await grant(web, 3)
   await ok("POST /v1/leases", { id: "-5", ttl: "1h" })
   await ok("PUT /v1/kv/a/other", { value: "", lease: 1 })
   const value = "€".repeat(1000)
-  for (const lease of [3, "-5", 1]) await ask("POST /v1/locks/a", { lease, value, wait: "0s" })
+  for (const lease of [3, "-5", 1]) await ok(`PUT /v1/kv/a/${lease}`, { lease, value })
   await ok("POST /v1/locks/a/b", { lease: 2 })
   const all = await ok("GET /v1/locks")
   assert.deepStrictEqual(queuesOf(all), { a: [3, "-5", 1], "a/b": [2] })
@@ -130,7 +130,7 @@ for (
   const [where, folder, queue, more] of [["in a folder", "data/", [2, 1], false], ["directly", "", [2], true]] as const
 ) {
   test(`the holder of a lock is right with many other keys ${where} below its name`, async (web) => {
-    const { ask, ok } = web
+    const { ok } = web
     await grant(web, 2)
     await ok("POST /v1/locks/jobs", { lease: 2 })
     for (let part = 0; part <= Limits.lockEntriesMax / 100; part++) {
@@ -138,7 +138,7 @@ for (
         then: Array.from({ length: 100 }, (_, at) => ({ put: { key: `jobs/${folder}0-${part}-${at}`, value: "" } }))
       })
     }
-    await ask("POST /v1/locks/jobs", { lease: 1, wait: "0s" })
+    await ok("PUT /v1/kv/jobs/1", { lease: 1, value: "" })
     const all = await ok("GET /v1/locks")
     assert.deepStrictEqual([queuesOf(all), all.locks[0].more], [{ jobs: queue }, more])
   })

@@ -1,7 +1,7 @@
 /**
- * Locks and elections for clients that do not run the queue themselves (`LockKeys` of @dkv/protocol). A call never deletes its
- * key by itself. Its client may have repeated it on another member, and hold the lock by now. So a single try puts its key only
- * if that takes the lock.
+ * Locks and elections for clients that do not run the queue themselves (`LockKeys` of @dkv/protocol). The client of a call may
+ * have repeated it on another member, and hold the lock by now. So a call deletes its key only while a rival is ahead of it, and
+ * a single try puts its key only if that takes the lock.
  */
 import { Bytes, KeyBounds, LockKeys } from "@dkv/protocol"
 import type { Operation } from "@dkv/protocol"
@@ -38,7 +38,7 @@ type Place = Effect.Effect<Operation.KeyValue, BackendError>
 
 /** The calls return the key of the holder. Its create revision is the fencing token. */
 export interface Locks {
-  /** Enters the queue, and waits. After `LockTaken` the lease keeps its place. */
+  /** Enters the queue, and waits. After `LockTaken` the lease has left the queue, unless a later call with it waits there. */
   readonly take: (rival: Rival, waiting: Waiting) => Place
   /** Takes the lock if it is free, or if this lease holds it. After `LockTaken` nothing was changed. */
   readonly tryTake: (rival: Rival) => Place
@@ -78,10 +78,7 @@ export const make = (call: Call): Locks => {
 const end = Bytes.empty
 const free = refuse("NotFound", "the lock has no holder")
 const gone = refuse("NotFound", "the place in the queue is gone: its lease has ended, or it was released")
-const stillTaken = refuse(
-  "LockTaken",
-  "the lock is still taken, and the lease keeps its place in the queue: ask again, or leave with DELETE"
-)
+const stillTaken = refuse("LockTaken", "the lock is still taken, so this request has left its queue: try again later")
 const taken = refuse("LockTaken", "the lock is taken, and nothing was changed: try again later")
 const unsettled = refuse(
   "Busy",
@@ -198,9 +195,32 @@ const untilFirst = Effect.fnUntraced(function*(
     }),
     Effect.timeoutOption(waitMillis)
   )
+  if (Option.isSome(inTime)) return
   // The watches are also silent if the cluster has just gone away. Only a read shows that the lock is still taken.
-  if (Option.isNone(inTime) && (yield* look).place !== undefined) return yield* stillTaken
+  for (before = yield* look; before.place !== undefined; before = yield* look) {
+    if (yield* leaveBehind(keys, own, before.place)) return yield* stillTaken
+  }
 })
+
+/** Returns false if that rival has gone, so the lease may hold the lock. A key that a later call has put again stays for that call. */
+const leaveBehind = (
+  keys: Keys,
+  own: Operation.KeyValue,
+  rival: Operation.KeyValue
+): Effect.Effect<boolean, BackendError> => {
+  const remove = transactionOf({
+    conditions: [{ key: own.key, end, target: "modRevision", relation: "=", expected: own.modRevision }],
+    success: [{ _tag: "Delete", key: own.key, end }]
+  })
+  const isAhead = {
+    key: rival.key,
+    end,
+    target: "createRevision",
+    relation: "=",
+    expected: rival.createRevision
+  } as const
+  return Effect.map(keys.run(transactionOf({ conditions: [isAhead], success: [remove] })), ({ succeeded }) => succeeded)
+}
 
 /** Returns when the key was deleted after `revision`, or when the watch has ended. */
 const untilDeleted = (
