@@ -11,6 +11,7 @@ import * as Chain from "./Chain.ts"
 import * as CipherSuites from "./CipherSuites.ts"
 import * as Expiry from "./Expiry.ts"
 import * as Fault from "./Fault.ts"
+import * as FileModes from "./FileModes.ts"
 import * as Limits from "./Limits.ts"
 import * as ListBeside from "./ListBeside.ts"
 import * as ListReader from "./ListReader.ts"
@@ -59,7 +60,6 @@ export const make: (
   /** `Expiry` warns of the end of a certificate. */
   const warn = Effect.gen(function*() {
     yield* expiry.warn(certificatesOf(files, material))
-    yield* warnOfOpenKey(fileSystem, files)
     if (use === undefined) return
     for (
       const { isSure, kind, message } of Suitability.problemsOf(files, material, use, yield* Clock.currentTimeMillis)
@@ -154,6 +154,13 @@ const contentOf = Effect.fnUntraced(function*(fileSystem: FileSystem.FileSystem,
   const { size } = yield* Effect.mapError(fileSystem.stat(path), unreadable)
   if (size > Limits.fileBytesMax) {
     return yield* new TlsError({ message: `${name} has more than ${Limits.fileBytesMax / 1024 / 1024} MiB` })
+  }
+  const mode = key === "keyFile"
+    ? yield* Effect.mapError(FileModes.ifReadByAll(fileSystem, path), unreadable)
+    : undefined
+  if (mode !== undefined) {
+    const message = `every user of this machine can read ${name}, because ${FileModes.causeOf(path, mode)}`
+    return yield* new TlsError({ message })
   }
   return { bytes: yield* Effect.mapError(fileSystem.readFile(path), unreadable), name, path }
 })
@@ -255,15 +262,6 @@ export const secretsOf = ({ ca, cert, ciphers, key, trusted }: Material): Tls.Se
   ...cert !== undefined && { cert },
   ...ciphers !== undefined && { ciphers },
   ...key !== undefined && { key }
-})
-
-const warnOfOpenKey = Effect.fnUntraced(function*(fileSystem: FileSystem.FileSystem, { keyFile }: Files) {
-  if (keyFile === undefined) return
-  const mode = yield* Effect.match(fileSystem.stat(keyFile), { onFailure: () => 0, onSuccess: ({ mode }) => mode })
-  // The file is world-readable.
-  if ((mode & 0o004) !== 0) {
-    yield* Effect.logWarning(`every user of this machine can read the key "${keyFile}": run chmod 600 ${keyFile}`)
-  }
 })
 
 const certificatesOf = (files: Files, { own, trusted }: Material): ReadonlyArray<Expiry.Watched> => [

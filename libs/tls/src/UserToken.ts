@@ -12,6 +12,7 @@ import { createHmac, randomBytes, timingSafeEqual } from "node:crypto"
 import * as Fs from "node:fs/promises"
 import * as Os from "node:os"
 import * as Path from "node:path"
+import * as FileModes from "./FileModes.ts"
 import { TlsError } from "./TlsError.ts"
 
 export const variable = "DKV_TOKEN_FILE"
@@ -79,9 +80,10 @@ export const readPrivate: Effect.Effect<UserToken, TlsError> = Effect.gen(functi
   // Windows has neither these modes nor these ids.
   const user = process.getuid?.()
   if (user === undefined || ((mode & 0o007) === 0 && (uid === user || uid === 0))) return token
+  const cause = uid === user || uid === 0 ? FileModes.causeOf(path, mode) : `it belongs to user ${uid}: run chown on it`
   return yield* new TlsError({
-    message: `other users of this machine can read or change the token ${path}: ` +
-      "remove the file, and the next start makes a new one"
+    message: `other users of this machine can read or change the token ${path}, because ${cause}. ` +
+      "If they may have done so, remove the file, and the next start makes a new one"
   })
 })
 

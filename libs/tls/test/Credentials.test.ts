@@ -4,6 +4,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import * as Fs from "node:fs"
+import * as Path from "node:path"
 import { inspect } from "node:util"
 import * as Certificate from "../src/Certificate.ts"
 import * as Credentials from "../src/Credentials.ts"
@@ -254,7 +255,7 @@ describe("files that cannot be used", () => {
 })
 
 describe("a warning at the start", () => {
-  it.effect("names a certificate that the other members refuse, and a key that everybody can read", () =>
+  it.effect("names a certificate that the other members refuse", () =>
     logging((lines) =>
       Effect.gen(function*() {
         const { files, issue, write } = yield* member
@@ -262,7 +263,6 @@ describe("a warning at the start", () => {
         write("m.pem", certificate)
         yield* Credentials.make({ ...files, keyFile: write("open", key), host: "10.0.0.2" }, "both")
         const reasons = [
-          /users? of this machine can read the key ".*open": run chmod 600/,
           /not valid for clients/,
           /not for 10.0.0.2/
         ]
@@ -270,3 +270,23 @@ describe("a warning at the start", () => {
       })
     ).pipe(Effect.provide(NodeFileSystem.layer)))
 })
+
+it.effect("a key that every user can read is refused, unless a directory or a pod keeps them out", () =>
+  Effect.gen(function*() {
+    const { files } = yield* member
+    const directory = Path.dirname(files.keyFile)
+    const reading = (keyFile: string) => Credentials.read({ ...files, keyFile })
+    Fs.chmodSync(files.keyFile, 0o644)
+    Fs.chmodSync(directory, 0o700)
+    yield* reading(files.keyFile)
+    Fs.chmodSync(directory, 0o755)
+    assert.match((yield* Effect.flip(reading(files.keyFile))).message, /every user.*0644: run chmod 600.*defaultMode/)
+
+    const version = Path.join(directory, "..2030_01_04_01_00_00.123")
+    Fs.mkdirSync(version, 0o755)
+    Fs.copyFileSync(files.keyFile, Path.join(version, "tls.key"))
+    Fs.symlinkSync(Path.join(version, "tls.key"), Path.join(directory, "tls.key"))
+    yield* reading(Path.join(directory, "tls.key"))
+    Fs.chmodSync(files.keyFile, 0o440)
+    yield* reading(files.keyFile)
+  }).pipe(Effect.provide(NodeFileSystem.layer)))

@@ -27,7 +27,7 @@ it.live("no port demands a token that other users can read, or that is empty", (
     const path = yield* newPath
     yield* UserToken.create
     Fs.chmodSync(path, 0o644)
-    assert.include((yield* Effect.flip(UserToken.readPrivate)).message, "other users of this machine")
+    assert.match((yield* Effect.flip(UserToken.readPrivate)).message, /other users.*mode is 0644.*defaultMode: 0440/)
     Fs.writeFileSync(path, "")
     assert.include((yield* Effect.flip(UserToken.read)).message, "has no token")
   }).pipe(Effect.scoped))

@@ -26,7 +26,9 @@ export interface Guard {
 /** Returns the guard for a connection without a certificate, or undefined if it needs none. */
 export const make = ({ token }: Options): (raw: Net.Socket) => Guard | undefined => {
   if (token === undefined) {
-    return ({ remoteAddress }) => Address.isLoopbackIp(remoteAddress) ? undefined : ofOtherMachine
+    // Istio's sidecar passes each caller on from 127.0.0.6, to the address of the pod.
+    return ({ localAddress, remoteAddress }) =>
+      Address.isLoopbackIp(remoteAddress) && Address.isLoopbackIp(localAddress) ? undefined : ofOtherMachine
   }
   const challenge = UserToken.newChallenge()
   const whole = Buffer.from(token.text, "hex")
