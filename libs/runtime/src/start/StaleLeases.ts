@@ -3,8 +3,9 @@
  * listed or has a lock. So a port on loopback that refuses connections shows that its runner has ended.
  */
 import { Client, type ClientError } from "@dkv/client"
-import { Address } from "@dkv/protocol"
+import { Address, LeaseId } from "@dkv/protocol"
 import { Effect, Stream } from "effect"
+import * as Limits from "@dkv/shards/base/Limits"
 import * as Tcp from "@dkv/shards/network/Tcp"
 import type { Store } from "@dkv/shards/storage/Store"
 
@@ -17,7 +18,20 @@ export const end = Effect.fnUntraced(function*({ client, layout }: Store): Effec
     addresses.set(lease, Client.text(value))
   }
   for (const [lease, address] of addresses) {
-    if (!Address.isLoopback(address) || !(yield* Tcp.refuses(Address.parse(address)!))) continue
+    if (!LeaseId.isValid(lease) || !Address.isLoopback(address) || !(yield* Tcp.refuses(Address.parse(address)!))) {
+      continue
+    }
     yield* Effect.catchIf(client.revokeLease(lease), ({ detail }) => detail === "LeaseNotFound", () => Effect.void)
   }
 })
+
+/** An export has the keys of the runners that were up. Its import gives each a time to live in place of its lease, which nobody can end. */
+export const removeImported = ({ client, layout }: Store): Effect.Effect<void, ClientError> =>
+  Stream.make(layout.locks, layout.runners, layout.waiting, layout.exposed, layout.declarations, layout.machines).pipe(
+    Stream.flatMap((prefix) => client.stream({ prefix, keysOnly: true })),
+    Stream.filter(({ lease }) => lease !== 0 && !LeaseId.isValid(lease)),
+    Stream.mapEffect(({ key, modRevision }) => client.compareAndDelete(key, modRevision), {
+      concurrency: Limits.readsMax
+    }),
+    Stream.runDrain
+  )
