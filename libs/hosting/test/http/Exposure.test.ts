@@ -6,10 +6,10 @@ import { z } from "zod"
 import { Actor, Actors } from "../../src/index.ts"
 import { actor, event, Failure, type Program, stream, type Trouble, workflow } from "../../src/promise.ts"
 import { open } from "../promise/Programs.ts"
-import { Cart, Item, Order } from "./Shop.ts"
+import { Cart, Item, Order, program } from "./Shop.ts"
 
-const start = async (program: Program) => {
-  const app = await open(program)
+const start = async (options: Program) => {
+  const app = await open(options)
   const respond = (path: string, body?: unknown) => {
     const init = body === undefined ? {} : { method: "POST", body: JSON.stringify(body) }
     return app.fetch(new Request(`http://localhost/${path}`, init), { authorize: "public" })
@@ -84,9 +84,9 @@ it("a call or an event without a schema takes no payload, and onTrouble gets its
 
 const cause = new Error("secret")
 
-it("no cause of an error reaches a caller, on any route", async () => {
+it("no cause of an error and no unexpected error reaches a caller, on any route", async () => {
   const failure = () => new Failure("try again", { left: 1, cause, inner: { cause: "secret" } })
-  const value = () => ({ failure: failure(), other: new Error("down", { cause: "secret" }), cause })
+  const value = () => ({ failure: failure(), other: Object.assign(new Error("secret"), { code: "secret" }), cause })
   const Notes = stream<unknown>("Notes")
   const Desk = actor("Desk", {
     initial: {} as object,
@@ -139,4 +139,34 @@ it("a declared error of Effect loses its cause, and its schema does not require 
   })
   expect(JSON.parse(await text("call/Desk/one/Fail", null)).error).toEqual({ _tag: "Refused", left: 1 })
   expect(await text("openapi.json")).toContain(`"required":["_tag","left"]`)
+})
+
+it("a caller does not learn why an actor does not answer", async () => {
+  const Desk = actor("Desk", { initial: 0, calls: { add: (self) => ++self.state } })
+  const Next = actor("Desk", {
+    initial: 0,
+    version: 2,
+    migrate(): number {
+      throw new Error("secret")
+    },
+    calls: { add: (self) => ++self.state }
+  })
+  const { app, respond, text } = await start({ actors: [Desk] })
+  await app.call(Desk, "one").add()
+  await app.deploy({ actors: [Next], expose: [{ actor: Next, calls: ["add"], state: true }] })
+  const answer = respond("call/Desk/one/add?timeout=1s", null)
+  await app.skip("2 seconds")
+  expect((await answer).status).toBeGreaterThan(500)
+  expect(await (await answer).text()).not.toContain("secret")
+  expect(await text("state/Desk/one")).not.toContain("secret")
+})
+
+it("a request is refused if its run would have no URL, or if its JSON grows beyond the limit", async () => {
+  const { status, app } = await start(program)
+  expect(await status("start/Order", { id: "x".repeat(2049), items: 0 })).toBe(400)
+  expect(await status("start/Order", { id: "x".repeat(2048), items: 0 })).toBe(202)
+  expect(await status(`result/Order/${"x".repeat(2048)}`)).toBe(200)
+  const init = { method: "POST", body: `[${Array(60_000).fill("1e20")}]` }
+  const response = await app.fetch(new Request("http://localhost/send/Cart/one/echo", init), { authorize: "public" })
+  expect(response.status).toBe(413)
 })

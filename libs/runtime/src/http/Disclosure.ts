@@ -7,14 +7,22 @@ import type { Call, Catalog } from "@dkv/shards/delivery/relay/Catalog"
 import * as Problem from "@dkv/shards/delivery/relay/Problem"
 import type { Target } from "@dkv/shards/delivery/relay/Target"
 
-export const problem = ({ isLocal }: Target, whole: Problem.Problem): Problem.Problem =>
-  !isLocal
-    ? whole
-    : whole.code === "internal"
-    ? Problem.make("internal", "the request has ended with an unexpected error: see the log of the application")
-    : whole.error === undefined
-    ? whole
-    : { ...whole, error: withoutCauses(whole.error, true) }
+const unexpected = "an unexpected error: see the log of the application"
+
+const publicForms = new WeakMap<Problem.Problem, Problem.Problem>()
+
+/** For a problem whose message may quote an error, such as the one that has paused an inbox. */
+export const withPublicMessage = (whole: Problem.Problem, message: string): Problem.Problem => {
+  publicForms.set(whole, Problem.make(whole.code, message))
+  return whole
+}
+
+export const problem = ({ isLocal }: Target, whole: Problem.Problem): Problem.Problem => {
+  if (!isLocal) return whole
+  if (whole.code === "internal") return Problem.make("internal", `the request has ended with ${unexpected}`)
+  return publicForms.get(whole) ??
+    (whole.error === undefined ? whole : { ...whole, error: withoutCauses(whole.error, true) })
+}
 
 /** The JSON of a result, a state or an entry. It may have errors, as after `Promise.allSettled`. */
 export const value = ({ isLocal }: Target, json: unknown): unknown => isLocal ? withoutCauses(json, false) : json
@@ -30,6 +38,9 @@ export const catalog = ({ isLocal }: Target, whole: Catalog): Catalog =>
 const withoutCauses = (json: unknown, isInError: boolean): unknown => {
   if (Array.isArray(json)) return json.map((part) => withoutCauses(part, isInError))
   if (!Predicate.isObject(json)) return json
+  // The program has not written these texts. The second form is that of Effect's `Cause`.
+  if ("$error" in json && json._tag !== "Failure") return { name: "Error", message: unexpected, $error: json.$error }
+  if (json._tag === "Die" && "defect" in json) return { ...json, defect: unexpected }
   const isError = isInError || "$error" in json
   return Object.fromEntries(
     Object.entries(json)

@@ -11,6 +11,7 @@ import type * as Catalog from "@dkv/shards/delivery/relay/Catalog"
 import { type RelayedOperation, preparedOf } from "@dkv/shards/delivery/relay/RelayedOperation"
 import * as Problem from "@dkv/shards/delivery/relay/Problem"
 import type { Actors } from "../actors/ActorsService.ts"
+import * as Disclosure from "./Disclosure.ts"
 import * as HttpValues from "./HttpValues.ts"
 import type { DurableStream } from "../DurableStream.ts"
 import { isOn } from "@dkv/shards/base/OptionChecks"
@@ -113,7 +114,12 @@ const keyIsUsed = Problem.make(
 const problemOf = (error: ActorError | ActorClient.KeyIsUsed): Problem.Problem => {
   if (error instanceof ActorClient.KeyIsUsed) return keyIsUsed
   const { cause, message } = error
-  return cause instanceof ClusterError.PersistenceError && cause.cause instanceof ClientError
-    ? Problem.ofClient(cause.cause)
-    : Problem.make(cause === undefined ? "unavailable" : "deadline_exceeded", message)
+  if (cause instanceof ClusterError.PersistenceError && cause.cause instanceof ClientError) {
+    return Problem.ofClient(cause.cause)
+  }
+  const outcome = cause === undefined ? "was refused, and has had no effect" : "may or may not have taken effect"
+  return Disclosure.withPublicMessage(
+    Problem.make(cause === undefined ? "unavailable" : "deadline_exceeded", message),
+    `the request ${outcome}: see the log of the application, and dkvctl status`
+  )
 }

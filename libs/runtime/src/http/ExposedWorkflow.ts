@@ -10,6 +10,7 @@ import type * as Format from "@dkv/workflows/journal/Format"
 import type * as Catalog from "@dkv/shards/delivery/relay/Catalog"
 import { type RelayedOperation, type Prepared, preparedOf } from "@dkv/shards/delivery/relay/RelayedOperation"
 import * as Problem from "@dkv/shards/delivery/relay/Problem"
+import * as Limits from "@dkv/shards/base/Limits"
 import { isFull } from "@dkv/shards/base/Retries"
 import * as Reserve from "@dkv/shards/storage/space/Reserve"
 import { Actors } from "../actors/ActorsService.ts"
@@ -64,6 +65,11 @@ export const make = (
   const inputOf = Effect.fnUntraced(function*(operation: RelayedOperation) {
     const prepared = preparedOf(operation)
     const input = prepared === undefined ? yield* validate(operation.payload) : prepared.input
+    // The routes of a run take no longer key.
+    if ((prepared?.key ?? keyOf(input)).length > Limits.externalNameLengthMax) {
+      const message = `the key of a run from outside may have ${Limits.externalNameLengthMax} characters`
+      return yield* Effect.fail(Problem.make("invalid_argument", message))
+    }
     if (operation.idempotencyKey === undefined || keyOf(input) === keyOf(yield* validate(operation.payload))) {
       return input
     }

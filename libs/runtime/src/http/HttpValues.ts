@@ -21,9 +21,11 @@ export const parse = (
   const mistake = Result.isFailure(parsed)
     ? `is not JSON (${(parsed.failure as Error).message}): write for example '{"amount":5}', or '"yes"' for a text`
     : excessOf(parsed.success, 0)
-  return mistake === undefined
-    ? Effect.succeed(Result.getOrThrow(parsed))
-    : Effect.fail(Problem.make("invalid_argument", `the payload ${mistake}`))
+  if (mistake !== undefined) return Effect.fail(Problem.make("invalid_argument", `the payload ${mistake}`))
+  const json = Result.getOrThrow(parsed)
+  // JSON can grow when it is written again: `1e20` then has 21 digits.
+  const hasGrown = 6 * text.length > bytesMax && Buffer.byteLength(JSON.stringify(json)) > bytesMax
+  return hasGrown ? Effect.fail(Problem.tooLarge(bytesMax)) : Effect.succeed(json)
 }
 
 /** RFC 8259 §9 allows both limits. */
