@@ -2,7 +2,7 @@
 import { Client } from "@dkv/client"
 import { afterEach, expect, it, vi } from "@effect/vitest"
 import { Effect, Layer } from "effect"
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs"
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import * as Actors from "../../src/Actors.ts"
 import { actor, connect, serve } from "../../src/promise.ts"
@@ -145,4 +145,16 @@ it("a variable without effect gets a warning", async () => {
   const warn = vi.fn()
   await expect(serve({ actors, dataDirectory, logger: { ...console, warn } })).rejects.toThrow("loud")
   expect(warn.mock.calls).toEqual([[expect.stringContaining("DKV_VERSION has no effect"), {}]])
+})
+
+it("a port beside endpoints is refused, because it has no effect", async () => {
+  await expect(serve({ actors, endpoints: "localhost:1", port: 8080 })).rejects.toThrow("port has no effect")
+})
+
+it("a data directory in the output of a build is refused, also if it exists", async ({ onTestFinished }) => {
+  const folder = mkdtempSync(`${tmpdir()}/dkv-next-`)
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const dataDirectory = `${folder}/.next/standalone/data`
+  mkdirSync(dataDirectory, { recursive: true })
+  await expect(serve({ actors, dataDirectory })).rejects.toThrow("move any data")
 })

@@ -72,6 +72,9 @@ export const runner = (given: StoreLocation.DurableOptions, openMember: OpenMemb
     const memoryBytes = yield* Effect.fromResult(Options.memoryBytesOf(written))
     yield* HeapFlags.fit(memoryBytes ?? AvailableMemory.availableBytes())
     if ("endpoints" in store) {
+      if (given.port !== undefined && given.endpoints !== undefined) {
+        return yield* new ActorsError({ message: idlePort })
+      }
       yield* ClusterTls.withoutMember(written, true)
       yield* UnusedVariables.checkWithoutData
       if (given.onBackup !== undefined) {
@@ -117,6 +120,9 @@ export const runner = (given: StoreLocation.DurableOptions, openMember: OpenMemb
       Layer.provideMerge(Layer.succeed(Client.Client, client))
     )
   }))
+
+const idlePort = "the option port has no effect beside endpoints, because this process holds no member: remove it. " +
+  "The option address sets the port of the runner"
 
 const stateOf = (started: () => Runtime.Actors["Service"] | undefined): RunnerState => ({
   isReady: () => started()?.isReady() === true,

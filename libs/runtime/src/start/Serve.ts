@@ -1,8 +1,7 @@
 /** Starts a program without Effect on its store. */
 // @effect-diagnostics asyncFunction:off
 import { Quotes } from "@dkv/cli/internal"
-import { ConfigProvider, Console, Effect, Layer } from "effect"
-import { existsSync } from "node:fs"
+import { ConfigProvider, Effect, Layer, Record, Struct } from "effect"
 import { resolve } from "node:path"
 import * as StoredCheck from "../actors/StoredCheck.ts"
 import { ActorsError } from "@dkv/shards/base/errors/ActorsError"
@@ -49,17 +48,8 @@ const start = async (options: ServeOptions, openMember: Durable.OpenMember): Pro
   const vite = FrameworkDetection.viteOfCaller()
   const mayReload = vite !== undefined || FrameworkDetection.isNextServer()
   await Effect.runPromise(StoreLocation.check(options, fields))
-  const {
-    actors = [],
-    expose,
-    handleSignals = true,
-    layer,
-    logger,
-    onTrouble,
-    schedules = [],
-    workflows = [],
-    ...durable
-  } = options
+  const { actors = [], handleSignals = true, layer, logger, workflows = [] } = options
+  const durable: StoreLocation.DurableOptions = Struct.pick(options, Record.keys(StoreLocation.durableFields))
   // Such a runner would take shards, and block their messages.
   if (actors.length === 0 && workflows.length === 0 && layer === undefined) {
     throw new ActorsError({
@@ -67,22 +57,13 @@ const start = async (options: ServeOptions, openMember: Durable.OpenMember): Pro
     })
   }
   const handlesSignals = isOn("handleSignals", handleSignals)
-  App.check(options)
-  // A program without a compiler may give any iterable, such as a `Set`.
-  const program = {
-    actors: [...actors],
-    expose: expose && [...expose],
-    layer,
-    onTrouble,
-    schedules: [...schedules],
-    workflows: [...workflows]
-  }
-  if (FrameworkDetection.isNextBuild()) return LazyApp.make(() => openInBuild(options))
+  const program = programOf(options)
+  if (FrameworkDetection.isNextBuild() || ViteFiles.isCheck()) return LazyApp.make(() => openInBuild(options))
   const store = await storeOf(durable)
   const open = async (): Promise<App.Opened> => {
     if (store !== undefined && "dataDirectory" in store) {
       checkBuildOutput(resolve(store.dataDirectory))
-      const server = vite ?? ViteFiles.ofProject()
+      const server = vite === undefined ? ViteFiles.ofProject() : { url: vite, root: process.cwd() }
       if (server !== undefined) await ViteFiles.refuseIfServed(server, resolve(store.dataDirectory))
     }
     const runner = Durable.runner(durable, DirectoryWait.waiting(openMember))
@@ -92,6 +73,20 @@ const start = async (options: ServeOptions, openMember: Durable.OpenMember): Pro
   }
   const place = store && placeOf(store, durable, mayReload)
   return place === undefined ? (await open()).app : await RunningApps.openOrReload(place, program, durable, open)
+}
+
+/** Checks the definitions. A program without a compiler may give any iterable, such as a `Set`. */
+export const programOf = (options: ServeOptions): App.Program => {
+  App.check(options)
+  const { actors = [], expose = [], layer, onTrouble, schedules = [], workflows = [] } = options
+  return {
+    actors: [...actors],
+    expose: [...expose],
+    layer,
+    onTrouble,
+    schedules: [...schedules],
+    workflows: [...workflows]
+  }
 }
 
 type Store = StoreLocation.Directory | StoreLocation.Remote
@@ -127,12 +122,12 @@ const openInBuild = async (options: ServeOptions): Promise<App.Opened> => {
   })
 }
 
-/** Data that is there already still opens. */
 const checkBuildOutput = (path: string): void => {
   if (!FrameworkDetection.isInBuildOutput(path)) return
-  const message = `the next build would delete the data in ${path}: set DKV_DATA_DIR to a path outside .next`
-  if (!existsSync(path)) throw new ActorsError({ message })
-  Effect.runSync(Console.error(`dkv: ${message}`))
+  throw new ActorsError({
+    message:
+      `the next build would delete the data in ${path}: set DKV_DATA_DIR to a path outside .next, and move any data there`
+  })
 }
 
 /** Calls the actors and workflows of a running application, and runs none. Rejects with `ActorsError` if it cannot start. */
@@ -152,9 +147,8 @@ export const checkStored = (given: WithTexts<ServeOptions>): Promise<Array<Store
   StartErrors.fromCaller(async () => {
     const options = given as ServeOptions
     await Effect.runPromise(StoreLocation.check(options, fields))
-    const { actors, layer, workflows } = options
     const caller = Layer.provide(Durable.caller(options), ConfigProvider.layer(ConfigProvider.fromEnv()))
     return await Effect.runPromise(
-      Effect.provide(StoredCheck.checkStored(App.layerOf({ actors, layer, workflows })), caller)
+      Effect.provide(StoredCheck.checkStored(App.layerOf(programOf(options))), caller)
     )
   })
