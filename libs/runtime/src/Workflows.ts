@@ -16,6 +16,8 @@
  * const body = Effect.forEach(["tea", "cup"], charge)
  * ```
  */
+import * as Events from "@dkv/workflows/Events"
+import * as DefinedEvents from "./actors/DefinedEvents.ts"
 import * as Values from "@dkv/workflows/large/Values"
 import {
   Clock,
@@ -48,7 +50,10 @@ import { hash, randomUUID } from "node:crypto"
 import type { Limit, Retry } from "./WorkflowSettings.ts"
 import { unlessRecorded } from "@dkv/workflows/body/InvalidTime"
 
-export { emit, event } from "@dkv/workflows/Events"
+export { emit } from "@dkv/workflows/Events"
+
+/** Defines an event. With `repeats: true`, each wait takes the next one. With `false`, each gets the first one. */
+export const event: typeof Events.event = (name, options) => DefinedEvents.note(Events.event(name, options))
 export { join, start, type StartOptions } from "@dkv/workflows/starts/StartWithOptions"
 export { label, log } from "@dkv/workflows/steps/LabelsAndLog"
 export * from "./admin/runs/RunAdmin.ts"

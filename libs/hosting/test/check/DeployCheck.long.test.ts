@@ -188,3 +188,7 @@ it("a layer that fails exits with 2", async () => {
   expect(await check("broken", [address]))
     .toMatchObject({ code: 2, error: expect.stringMatching(/program cannot be built: .*no database/) })
 })
+
+it("a program that serve would refuse exits with 2", async () => {
+  expect(await check("exposing", [address])).toMatchObject({ code: 2, error: expect.stringContaining("has no schema") })
+})

@@ -47,5 +47,7 @@ export const release = (name: string, log: string) => {
     return name === "writing" ? Effect.andThen(ready, store.client.put("started", "yes")) : Effect.void
   }))
   const actors = name === "no actor" ? [] : [Cart]
-  return { Order, program: { actors, workflows: [Order], layer: Layer.merge(refunds, atStart) } satisfies Program }
+  const expose = name === "exposing" ? [Order] : []
+  const program = { actors, workflows: [Order], expose, layer: Layer.merge(refunds, atStart) } satisfies Program
+  return { Order, program }
 }

@@ -10,6 +10,9 @@ import * as Codecs from "@dkv/shards/storage/encoding/Codecs"
 import * as Message from "@dkv/shards/storage/encoding/Message"
 import type { Behaviour } from "./host/Instance.ts"
 import * as Limits from "@dkv/shards/base/Limits"
+import * as DefinedEvents from "./DefinedEvents.ts"
+import * as Exits from "@dkv/workflows/journal/Exits"
+import type * as StartRequests from "@dkv/workflows/starts/StartRequests"
 import { Actors } from "./ActorsService.ts"
 import { type Entity, scheduleType, textOf } from "@dkv/shards/storage/Layout"
 import * as Records from "@dkv/shards/storage/Records"
@@ -137,8 +140,13 @@ export const checkIn = <A, E, R>(
         concurrency: Limits.readsMax
       }
     )
+    const starts = Stream.mapEffect(
+      client.stream({ prefix: `${layout.prefix}start/`, timeout: Limits.scanMillis }),
+      (stored) => checkStart(store, definitions, Records.decode<StartRequests.Stored>(stored))
+    )
     const problems = yield* Stream.concat(states, messages).pipe(
       Stream.concat(runs),
+      Stream.concat(starts),
       Stream.flattenIterable,
       Stream.take(Limits.problemsMax),
       Stream.runCollect
@@ -162,10 +170,45 @@ const checkRun = Effect.fnUntraced(
     yield* Values.load(store, run, journal.large, journal.revision)
     const why = definition === undefined
       ? { reason: `the program has no actor, entity or workflow ${run.entityType}` }
-      : yield* whyStopped(definition, journal)
+      : (yield* whyStopped(definition, journal)) ?? (yield* whyUnfit(definition, unreadOf(journal)))
     return why === undefined ? [] : [{ type: run.entityType, id: run.entityId, key: journal.start.ownKey, ...why }]
   }
 )
+
+/** A start that waits for the end of the run with its key. */
+const checkStart = Effect.fnUntraced(function*(
+  store: Store,
+  definitions: ReadonlyMap<string, Definition>,
+  { event, start }: StartRequests.Stored
+): Effect.fn.Return<Array<Problem>, ClientError> {
+  const run = start.envelope.address
+  const definition = definitions.get(Format.nameOf(run))
+  // The run that it waits for is listed then.
+  if (definition === undefined) return []
+  yield* Values.load(store, run, [start.large, event?.exit.large].filter((large) => large !== undefined))
+  const why = yield* Exits.codecOf(definition.workflow.payloadSchema).decode(Format.payloadOf(start)).pipe(
+    Effect.matchCauseEffect({
+      onFailure: (cause) =>
+        Effect.succeed({ reason: `the payload of its next start does not fit: ${Exits.reasonOf(cause)}` }),
+      onSuccess: () => whyUnfit(definition, event === undefined ? [] : [event])
+    }),
+    Effect.provideContext(definition.context)
+  )
+  return why === undefined ? [] : [{ type: run.entityType, id: run.entityId, key: start.ownKey, ...why }]
+})
+
+/** After a replay, the events that no wait has decoded. */
+const unreadOf = ({ entries, events, unread }: Journal): Array<Format.Event> => {
+  const taken = new Set(entries.values().filter(Format.hasEvent).map(({ event, name }) => event ?? name))
+  return [...events.values().filter(({ name }) => !taken.has(name) && !Format.isControl(name)), ...unread.all]
+}
+
+const whyUnfit = Effect.fnUntraced(function*({ context }: Definition, events: ReadonlyArray<Format.Event>) {
+  for (const event of events) {
+    const reason = yield* Effect.provideContext(DefinedEvents.whyUnfit(event), context)
+    if (reason !== undefined) return { reason }
+  }
+})
 
 /** The lines that a body logs in this replay would mislead. */
 const whyStopped = (

@@ -18,7 +18,7 @@ import * as Options from "../Options.ts"
 import * as App from "../promise/App.ts"
 import * as QuotedVariables from "./QuotedVariables.ts"
 import * as Runtime from "./Runtime.ts"
-import type { ServeOptions } from "./Serve.ts"
+import { programOf, type ServeOptions } from "./Serve.ts"
 
 export interface Clients {
   /** It has the data of the application, and is only read. */
@@ -32,9 +32,10 @@ export const run = Effect.fnUntraced(function*(
   options: ServeOptions,
   { scratch, stored }: Clients
 ): Effect.fn.Return<Array<StoredCheck.Problem>, ActorsError | ClientError | Config.ConfigError, Scope.Scope> {
-  const { actors, layer, onTrouble, sharding, workflows } = options
-  const { prefix } = yield* QuotedVariables.withPrefix(stored, options, yield* Options.withVariables(options))
-  const checked = yield* Effect.fromResult(Options.check({ prefix, sharding }, false))
+  const written = yield* QuotedVariables.withPrefix(stored, options, yield* Options.withVariables(options))
+  // A runner would choose its address.
+  yield* Effect.fromResult(Options.check({ ...written, address: written.address ?? "localhost:1" }, true))
+  const checked = yield* Effect.fromResult(Options.check({ prefix: written.prefix, sharding: options.sharding }, false))
   const store: Store = { client: stored, layout: new Layout(checked.prefix) }
   yield* checkApplication(store)
   const own = yield* Effect.provideService(
@@ -49,7 +50,7 @@ export const run = Effect.fnUntraced(function*(
     Context.add(FirstFields.Current, yield* FirstFields.load(store))
   )
   return yield* Effect.provideContext(
-    StoredCheck.checkIn(store, App.layerOf({ actors, layer, onTrouble, workflows })),
+    StoredCheck.checkIn(store, App.layerOf(programOf(options))),
     services
   )
 })
