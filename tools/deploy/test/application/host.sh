@@ -4,7 +4,7 @@ set -eu
 
 hostname() { basename "$PWD" .example.org; }
 loginctl() { :; }
-npx() { "$@"; }
+npx() { test "$1 $2" = "--no --" && shift 2 && "$@"; }
 npm() { test "$1" = ci && test -f package-lock.json -a -f dkv-*.tgz && ln -sfn "$SITE/modules" node_modules; }
 
 scp() {
