@@ -58,7 +58,9 @@ export const finishAll = async (archive: URL, { program, scenarios }: Fixture, c
       if (checks.observeMore) expect(await checks.observeMore(app, observed.more!)).toMatchObject(observed.more!)
       await expectLists(app, scenarios, Object.keys(scenarios).filter((id) => scenarios[id]!.script?.outage))
       const problems = await checkStored({ ...program(3, log), ...Stored.options, endpoints })
-      const reported = problems.map(({ key }) => key!).filter((key) => !scenarios[key]?.mayBeReported)
+      // These programs define an event only at its wait, so an unread one has no known schema.
+      const checked = problems.filter(({ reason }) => !reason.includes("cannot be checked"))
+      const reported = checked.map(({ key }) => key!).filter((key) => !scenarios[key]?.mayBeReported)
       expect(reported).toEqual(["blocked until its step is skipped"])
       expect(log, "checkStored runs no step").toEqual(observed.log)
     }))
