@@ -305,8 +305,9 @@ it.live("schedules are listed and controlled, and a user who may only read chang
       const [post, name] = ["POST /v1/actors/schedules/", "yearly"]
       const period = { from: "2020-01-01", until: "2023-01-01" }
       expect(await ok(`${post}backfill`, { name, ...period })).toEqual({ added: 3, skipped: 0 })
+      await ok(`${post}trigger`, { name })
       await expect.poll(() => ok("GET /v1/actors/schedules"), { timeout: 30_000 }).toMatchObject({
-        items: [{ name, cron: "0 0 1 1 *", last: { key: "yearly/2022-01-01T00:00:00Z", status: "completed" } }]
+        items: [{ name, cron: "0 0 1 1 *", waiting: 0, last: { cause: "trigger", status: "completed" } }]
       })
       assert.strictEqual(await status("GET /v1/actors/schedule?name=daily"), 404)
       assert.strictEqual(await status(`${post}backfill`, { name, from: "Monday" }), 400)
