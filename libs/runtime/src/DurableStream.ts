@@ -97,7 +97,10 @@ export const read = <Value extends Schema.Top>(
     )
   }).pipe(
     Stream.mapArrayEffect((all) =>
-      Effect.orDie(Effect.forEach(all, (entry) => Effect.map(decode(entry.value), (value) => ({ ...entry, value }))))
+      Effect.orDie(Effect.forEach(all, (entry) =>
+        entry.isMarker
+          ? Effect.succeed({ ...entry, value: entry.value ?? undefined })
+          : Effect.map(decode(entry.value), (value) => ({ ...entry, value }))))
     )
   )
 }

@@ -107,17 +107,25 @@ export const step = <R, Success extends Schema.Top = Schema.Void, Error extends 
 > =>
   inBody("step", name, (body, context) => {
     const { error: errorSchema = Schema.Never, success: successSchema = Schema.Void, undo } = options
-    let hasReturned = false
+    let fate: Steps.Fate = "lost"
     const task = Steps.plan(body, name, options, {
       context,
       successSchema,
       errorSchema,
       source: work,
       work: workOf({ successSchema, errorSchema }, Effect.isEffect(work) ? () => work : work),
-      undo: undo && { ...nothing, workOf: (result) => workOf(nothing, (attempt) => undo(result, attempt)) },
-      hasReturned: () => hasReturned
+      undo: undo && {
+        ...nothing,
+        workOf: (result) => workOf(nothing, (attempt) => undo(result, attempt)),
+        // A result with a schema may be a number, for which nothing can stand.
+        standIn: (name, stored) => undo.length > 0 ? body.onUnstored(name, stored) : undefined
+      },
+      fate: () => fate
     })
-    return Effect.map(Effect.flatten(body.perform(task)), (result) => (hasReturned = true, result))
+    const result = Effect.map(Effect.flatten(body.perform(task)), (result) => (fate = "kept", result))
+    return undo === undefined
+      ? result
+      : Effect.onInterrupt(result, () => Effect.sync(() => void (fate = body.watch!.failures > 0 ? "left" : "lost")))
   })
 
 /** Sleeps for a time or until a date, without taking memory. A repeated name is a new sleep. */
@@ -237,13 +245,15 @@ const inBody = <A, E, R>(
   name: string,
   use: (body: Body, context: Context.Context<never>) => Effect.Effect<A, E, R>
 ): Effect.Effect<A, E, R> =>
-  SourceLines.mark(Effect.withFiber(({ context }) => {
-    Steps.check(what, name, context)
-    return inRun((body) => {
-      if (body.style === "plain") body.style = "effect"
-      return use(body, context)
-    })
-  }))
+  SourceLines.mark(Effect.withFiber(({ context }) =>
+    inRun((body) =>
+      body.guard(() => {
+        Steps.check(what, name, context)
+        if (body.style === "plain") body.style = "effect"
+        return use(body, context)
+      })
+    )
+  ))
 
 const workOf = (
   schemas: Exits.Schemas,
@@ -259,9 +269,9 @@ const workOf = (
         onSuccess: (value) =>
           schemas.successSchema === Schema.Void
             ? Effect.succeed(Exits.success())
-            : Steps.encode(schemas, Exit.succeed(value)),
+            : Steps.encode(schemas, Exit.succeed(value), step),
         onFailure: (error) =>
-          Schema.is(schemas.errorSchema)(error) ? Steps.encode(schemas, Exit.fail(error)) : Effect.fail(error)
+          Schema.is(schemas.errorSchema)(error) ? Steps.encode(schemas, Exit.fail(error), step) : Effect.fail(error)
       }),
       Effect.withSpan(step.request.name, { captureStackTrace: false })
     )

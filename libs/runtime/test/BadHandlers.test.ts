@@ -91,7 +91,7 @@ const mistakes = {
 for (const [text, bad] of Object.entries(mistakes)) {
   test(`a handler that ${text} has a defect that says so`, () =>
     Effect.gen(function*() {
-      const { failed, good, run } = yield* open(bad, { timeout: 500, attempts: 1, deadLetters: true })
+      const { failed, good, run } = yield* open(bad, { timeout: "500 millis", attempts: 1, deadLetters: true })
       assert.include(yield* failureOf(run(List.call("one").Bad({ item: "a" }))), text)
       yield* run(List.send("one").Bad({ item: "b" }))
       assert.include(JSON.stringify(yield* failed(1)), text)
@@ -121,7 +121,7 @@ test("what a failed handler has left running does not change the state of the ne
             ? Effect.andThen(later(Effect.sync(() => self.state.push(item))), Effect.never)
             : Effect.andThen(later(self.set([item])), Effect.delay(Effect.die("a bug"), 400))
       }
-    }, { timeout: 500 }))
+    }, { timeout: "500 millis" }))
     for (const item of ["hangs", "dies"]) {
       yield* failureOf(run(List.call("one").Bad({ item })))
       assert.isEmpty(yield* run(List.call("one").Good({ item })), item)

@@ -210,7 +210,8 @@ export const make = (given: Parts): Engine => {
           )
         })
       }),
-    execute,
+    execute: (...given: Parameters<typeof execute>) =>
+      match(() => execute(...given), (body) => body.guard(() => execute(...given))),
     poll,
     deferredDone,
     deferredResult,

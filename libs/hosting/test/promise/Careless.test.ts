@@ -2,20 +2,12 @@
 import { spawnSync } from "node:child_process"
 import { expect, it } from "vitest"
 import { z } from "zod"
-import { actor, Failure, type Run, workflow } from "../../src/promise.ts"
+import { actor, Failure, type Run } from "../../src/promise.ts"
 import { Box, flowOf, Go, open } from "./Programs.ts"
 
-const Random = workflow("Random", {
-  payload: z.object({ id: z.string().default(() => crypto.randomUUID()) }),
-  key: ({ id }) => id,
-  async run() {}
-})
-
 it.each<[string, (run: Run, work: () => number) => Promise<unknown>]>([
-  ["paused .*Response cannot be stored", (run, work) => run.step("fetch", () => new Response(String(work())))],
   ["paused .*belongs in the body", (run, work) => run.step("inner", () => work() && run.undo(work))],
   ["paused .*move it to the body", (run, work) => run.step("outer", async () => [work(), await run.now()])],
-  ["paused .*another one in each replay", (run, work) => run.step("a", work).then(() => run.execute(Random, {}))],
   [
     "paused .*fetch failed: refused",
     (run, work) =>

@@ -101,7 +101,7 @@ it.for(["start", "execute"] as const)(
   }
 )
 
-it("a step of a grandchild that needs the place of its grandparent blocks its run", async () => {
+it("a step of a grandchild that needs the place of its grandparent pauses its run", async () => {
   const limit = { key: "bank", concurrent: 1 }
   const Pay = workflow("Pay", { key, run: (run) => run.step("pay", () => {}, { limit }) })
   const Flow = flowOf((run) => run.execute(Pay, { id: "a" }))
@@ -110,7 +110,7 @@ it("a step of a grandchild that needs the place of its grandparent blocks its ru
   await app.start(Order, { id: "a" })
   await app.skip("1 minute")
   const { error, status } = await app.workflows.show(Pay, "a")
-  expect([status, error]).toEqual(["blocked", expect.stringContaining("which a parent of this run has taken")])
+  expect([status, error]).toEqual(["paused", expect.stringContaining("which a parent of this run has taken")])
 })
 
 it("an interrupt ends runs that await each other", async () => {

@@ -66,8 +66,8 @@ it.each<[RegExp, Code]>([
     /Contract.test.ts:\d+: .* ends while the step "mail"/,
     async (run) => ["ann"].forEach(async () => await run.step("mail", () => {}))
   ],
-  [/is blocked: .* needs a name and a time/, (run) => Reflect.apply(run.sleep, run, ["1 day"])],
-  [/is paused: .* cannot be stored/, (run) => run.step("fetch", () => new Response())],
+  [/is paused: .* needs a name and a time/, (run) => Reflect.apply(run.sleep, run, ["1 day"])],
+  [/is paused: .* cannot be stored/, async (run) => (await run.step("fetch", () => new Response())).ok],
   [/is paused: .* two open waits with drop/, (run) => {
     const wait = (own: string) => run.wait(Note, { timeout: "1 day", drop: (text) => text !== own })
     return Promise.all([wait("mail"), wait("refund")])

@@ -17,7 +17,7 @@ it.each<[object, string]>([
   [{ limit: { key: "mail", concurrency: 1 } }, "concurrency.*write concurrent"],
   [{ retry: false }, "write retry: . attempts: 1"],
   [{ retry: { attempts: 2, jitter: true } }, `unknown field "jitter"`]
-])("a step with %j blocks its run with the remedy, unless the run has passed it", async (options, message) => {
+])("a step with %j pauses its run with the remedy, unless the run has passed it", async (options, message) => {
   const Flow = withOptions({})
   const app = await open({ workflows: [Flow] })
   await app.start(Flow, { id: "old" })
@@ -27,7 +27,7 @@ it.each<[object, string]>([
   await app.start(Flow, { id: "new" })
   await app.skip("1 second")
   expect(await app.workflows.show(Flow, "new")).toMatchObject({
-    status: "blocked",
+    status: "paused",
     error: expect.stringMatching(message)
   })
 })
@@ -42,11 +42,12 @@ it("a sleep with a wrong time undoes nothing until its run is interrupted, and g
   const app = await open({ workflows: [Flow] })
   for (const id of ["a", "b"]) await app.start(Flow, { id })
   await app.skip("1 second")
-  expect(await app.workflows.show(Flow, "a")).toMatchObject({ status: "blocked" })
+  expect(await app.workflows.show(Flow, "a")).toMatchObject({ status: "paused" })
   await app.workflows.repair(Flow, "b", { action: "interrupt" })
   await app.skip("1 minute")
   expect(refund).toHaveBeenCalledWith("b")
   await app.deploy({ workflows: [sleeping("30 days")] })
+  await app.workflows.repair(Flow, "a", { action: "resume" })
   await app.execute(Flow, { id: "a" })
   expect(refund).toHaveBeenCalledTimes(1)
 })
@@ -105,7 +106,7 @@ it.each<[string, () => unknown]>([
 )
 
 it.each(["sleep", "wait", "step"])(
-  "a wrong time of a %s blocks only the runs that have not passed it",
+  "a wrong time of a %s pauses only the runs that have not passed it",
   async (kind) => {
     const flowWith = (timeout: string) => flowOf(async (run) => {
       await (kind === "sleep"
@@ -123,11 +124,11 @@ it.each(["sleep", "wait", "step"])(
     await app.execute(Flow, { id: "old" })
     await app.start(Flow, { id: "new" })
     await app.skip("1 second")
-    expect(await app.workflows.show(Flow, "new")).toMatchObject({ status: "blocked" })
+    expect(await app.workflows.show(Flow, "new")).toMatchObject({ status: "paused" })
   }
 )
 
-it("an argument that would have no effect fails its call, or blocks its run", async () => {
+it("an argument that would have no effect fails its call, or pauses its run", async () => {
   const untyped = <A>(use: (...given: Array<never>) => A) => use as (...given: Array<unknown>) => A
   const Job = actor("Job", {
     initial: 0,
@@ -151,7 +152,7 @@ it("an argument that would have no effect fails its call, or blocks its run", as
   for (const id of ["sleep", "random"]) {
     await app.start(Flow, { id })
     await app.skip("1 second")
-    expect(await app.workflows.show(Flow, id)).toMatchObject({ status: "blocked" })
+    expect(await app.workflows.show(Flow, id)).toMatchObject({ status: "paused" })
   }
 })
 

@@ -194,7 +194,7 @@ it("a body waits for a receiver with too many unread events, and then sends the 
   await app.execute(Flow, one)
 })
 
-it("an async drop blocks its run, and loses no event", async () => {
+it("an async drop pauses its run, and loses no event", async () => {
   const flowWith = (drop: (text: string) => boolean) => flowOf((run) => run.wait(Message, { drop }))
   const Flow = flowWith((async (text: string) => text === "stale") as never)
   const app = await open({ workflows: [Flow] })
@@ -202,7 +202,8 @@ it("an async drop blocks its run, and loses no event", async () => {
   for (const text of ["stale", "fresh"]) await app.emit(Flow, "one", Message, text)
   await app.skip("1 minute")
   expect(await app.workflows.show(Flow, "one"))
-    .toMatchObject({ status: "blocked", error: expect.stringContaining("has returned a promise") })
+    .toMatchObject({ status: "paused", error: expect.stringContaining("has returned a promise") })
   await app.deploy({ workflows: [flowWith((text) => text === "stale")] })
+  await app.workflows.repair(Flow, "one", { action: "resume" })
   expect(await app.execute(Flow, one)).toBe("fresh")
 })

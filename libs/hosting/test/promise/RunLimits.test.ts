@@ -134,7 +134,7 @@ it("a run that is interrupted in its queue runs no compensation beside the holde
   expect([...cleaned, ...await keys("limit/")]).toEqual(["holder"])
 })
 
-it.each(["step", "child"])("a run is blocked, and not undone, if its %s needs a limit that it holds", async (kind) => {
+it.each(["step", "child"])("a run is paused, and not undone, if its %s needs a limit that it holds", async (kind) => {
   const limit = { key: "tenant", concurrent: 1 }
   const undone: Array<string> = []
   const Part = workflow("Part", { key: ({ id }: Job) => id, limit, run: async () => {} })
@@ -150,7 +150,7 @@ it.each(["step", "child"])("a run is blocked, and not undone, if its %s needs a 
   await app.start(Whole, { id: "a" })
   await app.skip("1 minute")
   expect(await app.workflows.show(Whole, "a"))
-    .toMatchObject({ status: "blocked", error: expect.stringContaining("which this run holds itself") })
+    .toMatchObject({ status: "paused", error: expect.stringContaining("which this run holds itself") })
   expect(undone).toEqual([])
 })
 

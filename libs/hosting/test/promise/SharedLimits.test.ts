@@ -9,7 +9,7 @@ const rate = { key: "api", perMinute: 60 }
 
 describe.each(["step", "child"])("a %s with the key of its run", (kind) => {
   it.each([
-    ["blocks a run that holds a place, also if it has only a rate", place, rate, "blocked"],
+    ["pauses a run that holds a place, also if it has only a rate", place, rate, "paused"],
     ["gets a place if the run has only a rate", rate, place, "completed"]
   ])("%s", async (_, outer, limit, status) => {
     const Part = workflow("Part", { key, limit, run: async () => {} })
@@ -43,7 +43,7 @@ it("a run that raises a limit does not overtake a long queue", async () => {
 
 it.each([
   ["a rate", place, rate, "completed"],
-  ["a place", { ...rate, perMinute: 1 }, place, "blocked"]
+  ["a place", { ...rate, perMinute: 1 }, place, "paused"]
 ])("a queued run follows a deploy that turns its limit into %s", async (_, before, after, status) => {
   const jobOf = (limit: typeof place | typeof rate) =>
     workflow("Job", {

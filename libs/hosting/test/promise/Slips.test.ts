@@ -62,10 +62,10 @@ it("with onError, an interrupt and a Failure still undo the run", async () => {
 
 it.each<[string, Parameters<typeof order>[0]]>([
   ["alone", typo],
-  ["after a wait", (run) => run.wait(Go, { timeout: 10 }).then(typo)]
+  ["after a wait", (run) => run.wait(Go, { timeout: "10 millis" }).then(typo)]
 ])("a run that has died %s and undone nothing is resumed behind its steps", async (_, bug) => {
   let isFixed = false
-  const { app, done, status } = await order((run) => isFixed ? run.wait(Go, { timeout: 10 }) : bug(run), {
+  const { app, done, status } = await order((run) => isFixed ? run.wait(Go, { timeout: "10 millis" }) : bug(run), {
     hasUndo: false
   })
   expect(await status()).toBe("failed")

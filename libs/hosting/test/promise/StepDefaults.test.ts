@@ -189,3 +189,29 @@ it.each<[object, RegExp]>([
   const plain = Workflow.make("Wrong", { payload: { id: Schema.String }, idempotencyKey: key })
   expect(() => Workflows.configure(plain, settings)).toThrow(message)
 })
+
+it("a hold uses up no time for retries, and the rest of that time still ends", async () => {
+  let attempts = 0
+  const Flow = flowOf((run) =>
+    run.step("ship", () => Promise.reject(new Error(String(++attempts))), {
+      retry: { for: "10 minutes", delay: "1 minute", maxDelay: "1 minute", then: "fail" }
+    })
+  )
+  const app = await open({ workflows: [Flow] })
+  const statusAfter = async (time: string) => (await app.skip(time), (await app.workflows.show(Flow, "a")).status)
+  await app.start(Flow, { id: "a" })
+  await app.skip("4 minutes")
+  await app.workflows.hold(Flow)
+  await app.skip("1 hour")
+  await app.workflows.release(Flow)
+  expect([await statusAfter("3 minutes"), await statusAfter("5 minutes")]).toEqual(["suspended", "failed"])
+})
+
+it("the error after the last attempt has the text of the program's error only in its cause", async () => {
+  const Flow = flowOf((run) =>
+    run.step("save", () => Promise.reject(new Error("a secret row")), { retry: { attempts: 1, then: "fail" } })
+      .catch((error: Error) => [error.message, (error.cause as Error).message])
+  )
+  const result = await (await open({ workflows: [Flow] })).execute(Flow, { id: "a" })
+  expect(result).toEqual([`the step "save" has failed in attempt 1`, "a secret row"])
+})

@@ -221,3 +221,27 @@ it("the retries of a capped stream go with their entries", async () => {
   expect(await valuesOf(app.read(Flow, "one", Recent))).toEqual([20])
   expect(await keys("stream/")).toHaveLength(5)
 })
+
+it.each([["You owe 1", ""], [{ cents: 1 }, undefined]])(
+  "a reader of %j gets a marker if the retry appends nothing, and a later reader gets neither",
+  async (value, empty) => {
+    const Parts = stream("Parts")
+    const wasRead = Promise.withResolvers<void>()
+    const Flow = flowOf((run) =>
+      run.step("ask", async ({ append, attempt }) => {
+        if (attempt > 1) return
+        await append(Parts, value)
+        await wasRead.promise
+        throw new Error("the connection broke")
+      })
+    )
+    const app = await open({ workflows: [Flow] })
+    await app.start(Flow, { id: "a" })
+    const read = (after?: string) =>
+      Array.fromAsync(app.read(Flow, "a", Parts, { after }), (one) => (wasRead.resolve(), one))
+    const [[first, marker]] = await Promise.all([read(), wasRead.promise.then(() => app.execute(Flow, { id: "a" }))])
+    expect(marker).toMatchObject({ step: first!.step, value: empty, isMarker: true })
+    expect(marker!.attempt).not.toBe(first!.attempt)
+    expect([await read(first!.position), await read()]).toEqual([[marker], []])
+  }
+)

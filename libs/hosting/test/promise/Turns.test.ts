@@ -1,11 +1,8 @@
 /** What a body reads of its process is the same in each replay. What cannot be so pauses its run. */
 import { AsyncLocalStorage } from "node:async_hooks"
 import { randomBytes, randomInt, randomUUID } from "node:crypto"
-import { once } from "node:events"
 import { readFileSync } from "node:fs"
 import { stat } from "node:fs/promises"
-import { createServer } from "node:http"
-import type { AddressInfo } from "node:net"
 import pLimit from "p-limit"
 import { setTimeout as delay } from "node:timers/promises"
 import { beforeEach, expect, it, onTestFinished, vi } from "vitest"
@@ -110,23 +107,12 @@ it.each<[string, Code]>([
   expect([book, pay].map(({ mock }) => mock.calls.length)).toEqual([1, 1])
 })
 
-it.each(["the body", "an undo"])("fetch in %s sends nothing, and runs no catch", async (place) => {
-  const requests = vi.fn()
-  const server = createServer((_, response) => (requests(), response.end())).listen(0, "127.0.0.1")
-  onTestFinished(() => void server.close().closeAllConnections())
-  await once(server, "listening")
-  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
-  const Flow = flowOf(async (run) => {
-    await run.step("works", async () => (await fetch(url)).status)
-    const pay = () => fetch(url).catch(requests)
-    if (place === "the body") await pay()
-    run.undo(pay)
-    throw new Failure("no")
+it("a sort may read the clock more than a million times", async () => {
+  const Flow = flowOf(async () => {
+    const age = (sent: number): number => Date.now() - sent
+    return Array.from({ length: 40_000 }, (_, id) => id * 7919 % 40_000).sort((one, other) => age(other) - age(one))[0]
   })
-  const error = await (await open({ workflows: [Flow] })).execute(Flow, { id: "a" }).catch(String)
-  expect(error).toMatch(/is paused: .*Nothing was sent/)
-  expect(lineOf(error)).toContain("const pay")
-  expect(requests).toHaveBeenCalledOnce()
+  expect(await (await open({ workflows: [Flow] })).execute(Flow, { id: "a" })).toBe(0)
 })
 
 it("a step that only forEach awaits pauses its run", async () => {
@@ -187,11 +173,11 @@ it("a payload is parsed once at the caller, and once in each pass", async () => 
   expect([passes, parses]).toEqual([3, 4])
 })
 
-it("a name works up to its limit, and a longer one blocks its run with the reason", async () => {
+it("a name works up to its limit, and a longer one pauses its run with the reason", async () => {
   const Flow = flowOf((run) => run.step("x".repeat(Number(run.key)), () => "done"))
   const app = await open({ workflows: [Flow] })
   expect(await app.execute(Flow, { id: "4096" })).toBe("done")
-  await expect(app.execute(Flow, { id: "4097" })).rejects.toThrow(/is blocked: .*4096/)
+  await expect(app.execute(Flow, { id: "4097" })).rejects.toThrow(/is paused: .*4096/)
 })
 
 it("code that a body wakes keeps real chance", async () => {

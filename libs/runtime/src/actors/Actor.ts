@@ -40,6 +40,7 @@ import { Actors } from "./ActorsService.ts"
 import * as Changes from "@dkv/shards/storage/Changes"
 import { isHashed, textOf } from "@dkv/shards/storage/Layout"
 import * as Records from "@dkv/shards/storage/Records"
+import { timeoutMillisOf } from "@dkv/shards/base/time/Durations"
 import * as ActorClient from "./ActorClient.ts"
 import * as MisplacedOptions from "./MisplacedOptions.ts"
 import * as ActorDefinitions from "./ActorDefinitions.ts"
@@ -278,7 +279,9 @@ export const make = <S extends Schema.Top, const Calls extends Rpc.Any>(
         context: yield* Effect.context(),
         retry: afterDefects(retry, attempts),
         hasDeadLetters: OptionChecks.isOn(`deadLetters of ${name}`, deadLetters),
-        timeoutMillis: yield* ActorClient.millis(`timeout of ${name}`, timeout ?? Infinity, 1),
+        timeoutMillis: yield* Effect.orDie(
+          Effect.fromResult(timeoutMillisOf(`timeout of ${name}`, timeout ?? Infinity, 1))
+        ),
         idleMillis: maxIdleTime === undefined
           ? undefined
           : yield* ActorClient.millis(`maxIdleTime of ${name}`, maxIdleTime, -Infinity),

@@ -231,6 +231,7 @@ const ofStreams = ({ name: type, streams = [], ...owner }: Actor | Workflow, com
         value: components.add(`${type}.${name}.value`, value),
         step: text,
         attempt: text,
+        isMarker: { const: true },
         missed: { type: "integer" }
       },
       required: ["position", "value"]

@@ -7,6 +7,7 @@ import * as Format from "@dkv/workflows/journal/Format"
 import type { Found } from "@dkv/workflows/requests/RunRequests"
 import * as Limits from "@dkv/shards/base/Limits"
 import type * as Spans from "@dkv/shards/base/Spans"
+import * as StandIns from "@dkv/shards/base/errors/StandIns"
 import * as Problem from "@dkv/shards/delivery/relay/Problem"
 import * as Target from "@dkv/shards/delivery/relay/Target"
 import * as Records from "@dkv/shards/storage/Records"
@@ -112,6 +113,9 @@ const wait = Effect.fnUntraced(
       RunRequests.unpack(store, found.start.envelope.address, found.result.exit),
       Problem.ofClient
     )
+    if (exit._tag === "Success" && StandIns.isJson(exit.value)) {
+      return yield* Effect.fail(Problem.make("internal", `${name} "${key}" has completed, but ${exit.value.message}`))
+    }
     return exit._tag === "Success"
       ? { ...progress, result: HttpValues.shown(exit.value) }
       : yield* Effect.fail(problemOf(`${name} "${key}"`, exit.cause))

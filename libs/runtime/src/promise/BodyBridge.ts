@@ -4,6 +4,7 @@ import { Context, type Effect, Exit, Scheduler, Cause } from "effect"
 import * as AsyncContexts from "@dkv/shards/base/AsyncContexts"
 import type { AsyncDriver } from "@dkv/workflows/body/AsyncDriver"
 import type { Body } from "@dkv/workflows/body/Body"
+import type { Doubt } from "@dkv/workflows/core/State"
 import { textOf } from "@dkv/workflows/turns/Surroundings"
 import { Bridge, current, type End, type Owner } from "./Bridge.ts"
 import { MissingAwaits } from "./checks/MissingAwaits.ts"
@@ -56,6 +57,19 @@ export class BodyBridge extends Bridge implements AsyncDriver {
   lineOf(digest: string | undefined): string | undefined {
     const operation = this.open.values().find(({ source }) => source !== undefined && source === digest)
     return operation && this.awaits.lineOf(operation)
+  }
+
+  doubts(): ReadonlyArray<Doubt> {
+    return this.awaits.doubts
+  }
+
+  override refuse(error: unknown): void {
+    this.body.refuse(error)
+  }
+
+  /** The function returns or continues. A loser that is cut off may not have come to its `await`. */
+  onReturn(): void {
+    this.awaits.onEnd(this.ownLostEvents?.losers.hasPending === true)
   }
 
   hasUsed(event: string): boolean {
@@ -133,6 +147,14 @@ export class BodyBridge extends Bridge implements AsyncDriver {
     this.ownLostEvents?.losers.onAsk(operation)
     this.interrupt?.onAsk(operation)
     return true
+  }
+
+  protected override onBegin(operation: OperationPromise<unknown>): void {
+    if (operation.kind !== "wait") this.awaits.onWork(operation)
+  }
+
+  protected override stopsAt(cause: Cause.Cause<unknown>, operation: OperationPromise<unknown>): boolean {
+    return this.body.refuse(Cause.squash(cause), () => this.awaits.lineOf(operation))
   }
 
   /** A body that leaves the memory must not run its `catch` and `finally`, so its promises stay pending. */

@@ -8,7 +8,7 @@ import * as Warnings from "@dkv/shards/base/Warnings"
 import { nextTick } from "@dkv/workflows/body/BodyScheduler"
 import { Failure } from "./Failure.ts"
 import { type Kind, OperationPromise } from "./OperationPromise.ts"
-import * as UnhandledRejections from "./UnhandledRejections.ts"
+import * as UnhandledRejections from "@dkv/shards/base/UnhandledRejections"
 import { isInterrupt } from "./Interrupt.ts"
 
 export type Perform = <A>(effect: Effect.Effect<A, unknown, unknown>, kind?: Kind) => Promise<A>
@@ -91,6 +91,10 @@ export class Bridge implements AsyncContexts.Code {
     this.end(Exit.die(error))
   }
 
+  refuse(error: Error): void {
+    this.fail(error)
+  }
+
   async start(code: () => unknown): Promise<void> {
     try {
       const result = await AsyncContexts.as(this, code)
@@ -125,6 +129,7 @@ export class Bridge implements AsyncContexts.Code {
     const end: End = (exit) => {
       if (this.isOver || !this.open.has(operation)) return
       if (Exit.isFailure(exit) && Cause.hasInterruptsOnly(exit.cause)) return this.end(exit as Exit.Exit<never>)
+      if (Exit.isFailure(exit) && this.stopsAt(exit.cause, operation)) return
       this.onSettled(operation, exit)
       if (Exit.isSuccess(exit)) operation.succeed(exit.value as A)
       else operation.fail(Cause.squash(exit.cause))
@@ -136,6 +141,7 @@ export class Bridge implements AsyncContexts.Code {
     this.operations++
     this.open.add(operation)
     operation.kind = kind
+    this.onBegin(operation)
     operation.cancel = cutOff
     try {
       const cancel = this.apart(() => begin(end))
@@ -187,6 +193,13 @@ export class Bridge implements AsyncContexts.Code {
 
   protected mayOperate(_operation?: OperationPromise<unknown>): boolean {
     return !this.isOver
+  }
+
+  protected onBegin(_operation: OperationPromise<unknown>): void {}
+
+  /** Whether the function must not get this error. */
+  protected stopsAt(_cause: Cause.Cause<unknown>, _operation: OperationPromise<unknown>): boolean {
+    return false
   }
 
   /** The operation gets no result. */

@@ -24,6 +24,9 @@ import type { WithTexts } from "@dkv/shards/base/time/Durations"
 import { Mistake } from "@dkv/shards/base/errors/Mistake"
 import { shown } from "@dkv/shards/base/ValueText"
 import { refuseArgument, surplusOf } from "@dkv/shards/base/OptionChecks"
+import * as ChildDefaults from "./ChildDefaults.ts"
+import * as ErrorValues from "@dkv/shards/base/errors/ErrorValues"
+import { unstorable } from "@dkv/workflows/body/Task"
 import * as Schemas from "./Schemas.ts"
 import { Current } from "@dkv/workflows/body/Body"
 import { isDeepStrictEqual } from "node:util"
@@ -106,18 +109,26 @@ export interface Caller {
 const encoders = new WeakMap<Schema.Top, (value: unknown) => Effect.Effect<unknown, Schema.SchemaError, unknown>>()
 
 /** A checked copy with its defaults. The caller may change the original before it is stored. */
-export const accepted = (title: string, schema: Schema.Top, value: unknown): Any => {
+export const accepted = (title: string, schema: Schema.Top, value: unknown): Any =>
+  withRealChance(copyOf(title, schema, value))
+
+const copyOf = (title: string, schema: Schema.Top, value: unknown): Any => {
   if (!encoders.has(schema)) {
     // The copy passes the schema of an async definition, so the original need not.
-    const isPlain = Schema.resolveAnnotations(schema)?.["dkv/parse"] !== undefined
-    encoders.set(schema, Schema.encodeUnknownEffect(Schema.toCodecJson(isPlain ? Schemas.any : schema)))
+    encoders.set(schema, Schema.encodeUnknownEffect(Schema.toCodecJson(isAsync(schema) ? Schemas.any : schema)))
   }
   const checked = encoders.get(schema)!(value).pipe(
     Effect.flatMap(Exits.codecOf(schema).decode),
-    Effect.mapError(({ issue }) => payloadError(title, issue))
+    Effect.mapError(({ issue }) => {
+      const error = payloadError(title, issue)
+      // No data makes an instance of a class, so that is a mistake in the code.
+      return isAsync(schema) && !ErrorValues.isStorable(value) ? unstorable(error) : error
+    })
   )
-  return withRealChance(checked)
+  return checked
 }
+
+const isAsync = (schema: Schema.Top): boolean => Schema.resolveAnnotations(schema)?.["dkv/parse"] !== undefined
 
 /** The defaults of a payload are stored, so in a body they may come from any source of chance. */
 const withRealChance = <A>(effect: Any<A>): Any<A> =>
@@ -190,23 +201,26 @@ const execution = (
   begin: (workflow: AnyWorkflow, copy: never, key: string) => Any
 ): Any<never> => {
   const workflow = inner(given) as AnyWorkflow
+  const execute = (copy: unknown): Any<never> =>
+    Effect.provideService(
+      begin(workflow, copy as never, workflow.idempotencyKey(copy)) as Any<never>,
+      FirstPayload.Given,
+      payload
+    )
   return Effect.flatMap(
     accepted(workflow._tag, workflow.payloadSchema, payload),
-    (copy) => {
-      const key = workflow.idempotencyKey(copy)
-      const execute = Effect.provideService(
-        begin(workflow, copy as never, key) as Any<never>,
-        FirstPayload.Given,
-        payload
-      )
-      return ActorSteps.match(
-        () => execute,
-        () =>
-          isDeepStrictEqual(copy, payload) || key === workflow.idempotencyKey(payload)
-            ? execute
-            : Effect.die(new Error(randomKey(workflow._tag)))
-      )
-    }
+    (copy) =>
+      ActorSteps.match(() => execute(copy), (body) =>
+        isDeepStrictEqual(copy, payload) ? execute(copy) : Effect.flatMap(
+          ChildDefaults.stable(
+            body,
+            workflow,
+            payload,
+            copy,
+            () => copyOf(workflow._tag, workflow.payloadSchema, payload)
+          ),
+          execute
+        ))
   )
 }
 
@@ -249,9 +263,6 @@ const start = (given: Either<Workflow.Any>, payload: unknown, options: unknown):
         )
     ))
 }
-
-const randomKey = (name: string): string =>
-  `the key of the child ${name} would be another one in each replay: make it from run.key, or in a step`
 
 const textOf = (key: unknown): string | undefined =>
   (typeof key === "string" && key !== "") || typeof key === "number" ? String(key) : undefined

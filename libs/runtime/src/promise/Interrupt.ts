@@ -112,11 +112,13 @@ export class Interrupt {
   }
 
   private pause(place: CallSites.Place, what: string, remedy: string): true {
-    const text = textOf(CallSites.lineOf(place), `${what} when it gets its interrupt as an error. ${remedy}`)
+    const text = textOf(CallSites.lineOf(place), `${what} when it gets its interrupt as an error. ${causes}. ${remedy}`)
     this.body.pause(new Error(text))
     return true
   }
 }
+
+const causes = `A cancel causes that, and so does a start with ifExists: "replace"`
 
 /** A library may be far below the line that has called it. */
 const depth = 40

@@ -73,6 +73,11 @@ export class OperationPromise<A> extends Promise<A> {
     return this.consumers.isAbandoned && !this.consumers.isTaken && !this.hasCallback
   }
 
+  /** Whether a `Promise.all` has failed beside it, and no other code has got its result. */
+  get isLeftByAll(): boolean {
+    return this.consumers.isLeftByAll && this.consumers.isAbandoned && !this.hasCallback
+  }
+
   /** Whether no code has wanted its result. The callback of a `then` that has lost still runs, and may have begun work. */
   get isUnread(): boolean {
     return !this.consumers.isTaken && !(this.hasEffect && this.hasCallback)

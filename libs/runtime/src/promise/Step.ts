@@ -1,5 +1,6 @@
 /** `run.step`. Neither the wait for its result nor its attempt needs a fiber. */
 import { Cause, Context, Effect, Exit, Result, Tracer } from "effect"
+import * as AsyncContexts from "@dkv/shards/base/AsyncContexts"
 import * as RuntimeClock from "@dkv/shards/base/time/RuntimeClock"
 import type * as Workflows from "../Workflows.ts"
 import type { Body } from "@dkv/workflows/body/Body"
@@ -9,6 +10,7 @@ import * as Steps from "@dkv/workflows/steps/Steps"
 import * as Bridge from "./Bridge.ts"
 import { type Failure, failureSchema } from "./Failure.ts"
 import * as ErrorValues from "@dkv/shards/base/errors/ErrorValues"
+import * as StandIns from "@dkv/shards/base/errors/StandIns"
 import * as Schemas from "./Schemas.ts"
 import type { Limits } from "../WorkflowSettings.ts"
 import * as Format from "@dkv/workflows/journal/Format"
@@ -74,9 +76,11 @@ export const ask = <A>(
       work: workOf(owner, code),
       undo: undo && {
         errorSchema: failureSchema,
-        workOf: (result) => workOf(owner, (attempt) => undo(result as A, attempt), true)
+        workOf: (result) => workOf(owner, (attempt) => undo(result as A, attempt), true),
+        standIn: (name, stored) =>
+          stored.of === "string" && undo.length === 0 ? undefined : standIn(owner, name, stored)
       },
-      hasReturned: () => hasReturned && !operation.isIgnored,
+      fate: () => operation.isLeftByAll ? "left" : hasReturned && !operation.isIgnored ? "kept" : "lost",
       hasLost: () => operation.consumers.isAbandoned
     })
     source = task.digest
@@ -87,9 +91,12 @@ export const ask = <A>(
       take: (exit) => {
         const rejection = stop?.()
         hasReturned = exit._tag === "Success" && rejection === undefined
-        if (rejection !== undefined) end(rejection)
-        else if (exit._tag === "Success") end(Exit.succeed(ErrorValues.decode(Exits.valueOf(exit) ?? null)))
-        else bridge.fork(Effect.flatten(body.decode(task, exit)), end)
+        if (rejection !== undefined) {
+          body.errors.allow(rejection.error)
+          end(Exit.die(rejection.error))
+        } else if (exit._tag === "Failure") bridge.fork(Effect.flatten(body.decode(task, exit)), end)
+        else if (StandIns.isJson(exit.value)) end(Exit.succeed(standIn(owner, task.name, exit.value)))
+        else end(Exit.succeed(ErrorValues.decode(Exits.valueOf(exit) ?? null)))
       }
     })
   })
@@ -98,12 +105,25 @@ export const ask = <A>(
   return operation
 }
 
+/** A use pauses the run. An attempt that may have caught its error has no result, and begins again after the resume. */
+const standIn = ({ attempts, body }: Owner, name: string, stored: StandIns.Stored): object => {
+  if (stored.of === "string") body.onUnstored(name, stored)
+  return StandIns.make(stored, (error) => {
+    const current = Bridge.current()
+    body.onUnstored(name, error)
+    if (body.surroundings.isOpen && current?.body === body) return
+    for (const attempt of attempts.has(current!) ? [current!] : attempts) spoilt.add(attempt)
+  })
+}
+
+const spoilt = new WeakSet<Bridge.Bridge>()
+
 /** Returns what ends the wait for `until`, and gives its error. It is a race, so a wait for a repeated event takes none after that. */
-const stopAt = (until: PromiseLike<unknown>, stop: () => void): () => Exit.Exit<never> | undefined => {
+const stopAt = (until: PromiseLike<unknown>, stop: () => void): () => { readonly error: unknown } | undefined => {
   const { promise, resolve } = Promise.withResolvers<void>()
-  let rejection: Exit.Exit<never> | undefined
+  let rejection: { readonly error: unknown } | undefined
   Promise.race([until, promise]).then(stop, (error) => {
-    rejection = Exit.die(error)
+    rejection = { error }
     stop()
   })
   return () => (resolve(), rejection)
@@ -117,8 +137,10 @@ const workOf = (owner: Owner, code: Code, isUndo = false): Task.Work => (job) =>
     return code(new OwnAttempt(job, bridge))
   }
   const end = (exit: Exit.Exit<unknown, Failure>): void => {
+    // A result may have a stand-in within it.
+    const ended = AsyncContexts.as(own, () => endOf(isUndo ? Exit.asVoid(exit) : exit, job))
     owner.attempts.delete(own)
-    job.end(endOf(isUndo ? Exit.asVoid(exit) : exit))
+    job.end(spoilt.has(own) ? { _tag: "Parked" } : ended)
   }
   const { context } = Task.of(job.step)
   // A tracer needs a span, and a test that skips time finds real work by the fibers that wait for it.
@@ -139,19 +161,14 @@ const workOf = (owner: Owner, code: Code, isUndo = false): Task.Work => (job) =>
   return () => (bridge.close(), end(Exit.interrupt()))
 }
 
-const endOf = (exit: Exit.Exit<unknown, Failure>): Task.Ended => {
+const endOf = (exit: Exit.Exit<unknown, Failure>, { step }: Task.Job): Task.Ended => {
   if (Exit.isFailure(exit) && !Cause.hasFails(exit.cause)) return Task.failure(exit.cause)
   const plain = Exit.isSuccess(exit) ? Result.try(() => ErrorValues.encode(exit.value)) : undefined
   if (plain?._tag === "Success") return Task.result(Exits.success(plain.success))
   // The schema says which part of a value cannot be stored.
-  const encoded = Effect.runSyncExit(Steps.encode(schemas, exit))
-  if (Exit.isSuccess(encoded)) return Task.result(encoded.value)
-  if (Exit.isFailure(exit)) return Task.failure(encoded.cause)
-  return Task.failure(Cause.die(new Task.Mistake(`${Exits.reasonOf(encoded.cause)}. ${plainResult}`)))
+  const encoded = Effect.runSyncExit(Steps.encode(schemas, exit, step))
+  return Exit.isSuccess(encoded) ? Task.result(encoded.value) : Task.failure(encoded.cause)
 }
-
-const plainResult = "The step has done its work, and a resume repeats that. Return only what the body needs, as in " +
-  "async () => (await pool.query(…)).rows, or nothing, as in async () => { await pool.query(…) }"
 
 /** Most work takes no signal, so it is made on demand. */
 class OwnAttempt implements StepAttempt {

@@ -1,6 +1,6 @@
 /** Workflows whose bodies are async functions. `docs/guides/workflows/workflows.md` is the manual. */
 // @effect-diagnostics asyncFunction:off
-import { DateTime, type Duration, Effect, Layer, Predicate, Schema, Exit } from "effect"
+import { DateTime, type Duration, Effect, Layer, Predicate, Result, Schema, Exit } from "effect"
 import { Workflow } from "effect/workflow"
 import * as Getters from "@dkv/shards/base/Getters"
 import * as Limits from "@dkv/shards/base/Limits"
@@ -21,6 +21,8 @@ import * as StepDefaults from "@dkv/workflows/steps/StepDefaults"
 import * as LabelsAndLog from "@dkv/workflows/steps/LabelsAndLog"
 import type { WorkflowRun } from "./Run.ts"
 import { appendWith, type StreamType } from "./Stream.ts"
+import * as ErrorValues from "@dkv/shards/base/errors/ErrorValues"
+import * as StandIns from "@dkv/shards/base/errors/StandIns"
 import * as Spans from "@dkv/shards/base/Spans"
 import { asOneValue, type WithTexts } from "@dkv/shards/base/time/Durations"
 import { shown } from "@dkv/shards/base/ValueText"
@@ -154,7 +156,7 @@ const drive = (
   }
   const performAnywhere: Bridge.Perform = (effect, kind) => anywhere().perform(effect, kind)
   const begun = <A>(title: string, promise: Promise<A>): Promise<A> => {
-    if (caller() === first) first.awaits.onBegin(title, begun, promise as OperationPromise<A>)
+    if (caller() === first) first.awaits.onBegin(title, promise as OperationPromise<A>)
     return promise
   }
   const readKey = (): string => {
@@ -217,22 +219,42 @@ const drive = (
     },
     now: () => perform(Workflows.step("now", DateTime.nowAsDate, { ...StepDefaults.none, success: Schema.Date })),
     continueWith: (payload) => {
-      if (caller() === first) first.awaits.onEnd()
+      if (caller() === first) first.onReturn()
       const accepted = Effect.mapError(Caller.accepted(type._tag, type.payloadSchema, payload), unstorable)
       return caller().complete().then(() =>
         perform(Effect.flatMap(accepted, (copy) => Workflows.continueWith(type, copy)))
       )
     }
   }
-  const run = withKey(Object.assign(own, Caller.make(performAnywhere)), readKey)
+  const run = withKey(refusing(Object.assign(own, Caller.make(performAnywhere)), caller), readKey)
   return runInBody(owner, async (bridge) => {
     first = bridge
     bridge.onInterrupt = onInterrupt
     const result = await code(run)
-    bridge.awaits.onEnd()
-    return result
+    bridge.onReturn()
+    // Only the reader of this result uses the stand-ins within it.
+    const json = StandIns.passing(() => Result.getOrUndefined(Result.try(() => ErrorValues.encode(result))))
+    return json === undefined ? result : new Schemas.Encoded(json)
   })
 }
+
+/** A method of a run throws only at a mistake. Its caller must not catch that. */
+const refusing = <Methods extends object>(methods: Methods, caller: () => Bridge.Bridge): Methods => {
+  for (const name of throwing) {
+    const method = Reflect.get(methods, name) as (...given: Array<unknown>) => unknown
+    Reflect.set(methods, name, (...given: Array<unknown>) => {
+      try {
+        return method(...given)
+      } catch (error) {
+        caller().refuse(error as Error)
+        throw error
+      }
+    })
+  }
+  return methods
+}
+
+const throwing = "step sleep wait undo append random continueWith call send state start execute emit".split(" ")
 
 const runInBody = <A>(owner: Step.Owner, code: (bridge: BodyBridge) => Promise<A>): Effect.Effect<A, Failure> =>
   Bridge.runWith((context, end) => new BodyBridge(owner, context, end, owner.body), code)

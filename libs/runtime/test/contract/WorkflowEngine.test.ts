@@ -59,7 +59,7 @@ const flaky = Activity.make({
 
 const cases: Record<string, Case> = {
   "activities around a sleep": { body: inOrder(act("a"), sleep(1000), act("b")), story: ["a,slept,b", "a", "b"] },
-  "a repeated name": { body: inOrder(act("a"), act("a")), story: ["a,a", "a"] },
+  "a repeated activity": { body: inOrder(...Array(2).fill(act("a"))), story: ["a,a", "a"] },
   "a retried activity": {
     body: inOrder(Activity.retry(flaky, { times: 3 }), sleep(1000)),
     story: ["up,slept", "attempt 1", "attempt 2"]

@@ -82,7 +82,7 @@ test("a step that fails after its attempts is undone or reported", function*({ d
   yield* deploy(
     program(
       Workflows.step("pay", ({ attempt }) => attempt < 3 ? Effect.never : Effect.void, {
-        timeout: 500,
+        timeout: "500 millis",
         retry: { attempts: 2, then: "fail" },
         undo: () => note("undo")
       })

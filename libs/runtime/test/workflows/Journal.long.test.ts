@@ -78,7 +78,7 @@ test(
     yield* deploy(
       Layer.merge(
         worker,
-        program(inOrder(DurableQueue.process(Jobs, { id: "a" }), Workflows.wait(event(), { timeout: 500 })))
+        program(inOrder(DurableQueue.process(Jobs, { id: "a" }), Workflows.wait(event(), { timeout: "500 millis" })))
       ),
       forgetful
     )
@@ -198,7 +198,10 @@ test("slow steps start together again after several crashes", function*({ add, s
 })
 
 test("only a run that has waited for an event leaves a mark when it is removed", function*({ deploy, keys, outcome }) {
-  yield* deploy(program(({ id }) => id === "waits" ? Workflows.wait(event(), { timeout: 10 }) : step("a")), forgetful)
+  yield* deploy(
+    program(({ id }) => id === "waits" ? Workflows.wait(event(), { timeout: "10 millis" }) : step("a")),
+    forgetful
+  )
   yield* Effect.all([outcome(), outcome("waits"), Runners.until(keys("request/"), Arr.isArrayEmpty)])
   assert.lengthOf(yield* keys("removed/"), 1)
 })

@@ -1,10 +1,8 @@
 /** `Workflows.step`, and the other things that a body does once. */
 import { assert } from "@effect/vitest"
 import { Array as Arr, Clock, Effect, Option, Schema } from "effect"
-import { DurableClock } from "effect/workflow"
 import { Workflows } from "../../src/index.ts"
-import { millisOf } from "../Virtual.ts"
-import { act, atOnce, type Body, Counter, event, go, inOrder, note, program, replay, step, test } from "./Flows.ts"
+import { atOnce, type Body, Counter, event, go, inOrder, note, program, replay, step, test } from "./Flows.ts"
 
 test("each step of a loop runs, with one key of its own for all its attempts", function*({ deploy, outcome, seen }) {
   const pay = Workflows.step(
@@ -39,7 +37,7 @@ test(
 test("a declared error is a result, and a timeout is tried again", function*({ deploy, outcome, seen }) {
   const declined = Workflows.step("a", Effect.andThen(note("a"), Effect.fail("no")), { error: Schema.String })
   const hanging = Workflows.step("b", Effect.andThen(note("b"), Effect.never), {
-    timeout: 500,
+    timeout: "500 millis",
     retry: { attempts: 2, then: "fail" }
   })
   yield* deploy(program(inOrder(Effect.ignore(declined), replay, hanging)))
@@ -91,28 +89,16 @@ test(
   }
 )
 
-test(
-  "a repeated activity or sleep of Effect takes place once, with a warning",
-  function*({ deploy, logged, outcome, seen }) {
-    const nap = DurableClock.sleep({ name: "nap", duration: 2000 })
-    yield* deploy(program(inOrder(act("pay"), nap, act("pay"), nap)))
-    assert.isBelow(yield* millisOf(outcome()), 4000)
-    assert.deepStrictEqual(
-      [seen, logged("use Workflows.step").length, logged("use Workflows.sleep").length],
-      [["pay"], 1, 1]
-    )
-  }
-)
-
 test("a call or a send in the body takes effect once", function*({ deploy, outcome, run }) {
   const both = Effect.orDie(Effect.andThen(Counter.call("a").Add(), Counter.send("a").Add()))
   yield* Effect.andThen(deploy(program(inOrder(both, replay, both, replay))), outcome())
   assert.strictEqual(yield* run(Counter.state("a")), 4)
 })
 
-test("a step within a step is named as a mistake", function*({ deploy, outcome }) {
+test("a step within a step pauses the run, which no catch can prevent", function*({ deploy, reaches, start }) {
   yield* deploy(program(Workflows.step("outer", step("inner"), { retry: { attempts: 1, then: "fail" } })))
-  assert.include(yield* outcome(), `"inner" is within another step`)
+  yield* start()
+  assert.include((yield* reaches("paused")).error, `"inner" is within another step`)
 })
 
 const ids = Arr.range(1, 12).map(String)

@@ -10,6 +10,8 @@ import { AsyncLocalStorage, AsyncResource, createHook } from "node:async_hooks"
 /** What the running code belongs to. Only the code of a body has a `body`. */
 export interface Code {
   readonly body?: object | undefined
+  /** Stops it at a mistake, whatever it catches. */
+  readonly refuse?: (error: Error) => void
 }
 
 /** Any code that is no part of a body: a step in Effect, a logger, or dkv itself. */

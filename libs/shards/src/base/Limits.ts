@@ -408,8 +408,9 @@ export const raceLosersMax = 16
 /** A run that stops may still read so many states. */
 export const lateReadsMax = 16
 
-/** A body that reads the clock more often in one turn waits for it. Its run pauses. */
-export const clockReadsMax = 1_000_000
+/** A body that has read the clock so often in one turn, and goes on reading it for this time, waits for it. Its run pauses. */
+export const clockReads = 1_000_000
+export const clockLoopMillis = 2000
 
 /** The replays with which a blocked run looks for other answers of `since`. */
 export const guardReplaysMax = 16

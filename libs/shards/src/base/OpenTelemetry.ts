@@ -98,6 +98,11 @@ export const flush: Effect.Effect<void, Cause.UnknownError | Cause.TimeoutError>
   flushMillis
 )
 
+/** Whether the running code exports spans or logs. An exporter of the SDK sets this key, so that its own requests get no spans. */
+export const isExporting = (): boolean => registered().context?.active().getValue(suppressKey) === true
+
+const suppressKey = Symbol.for("OpenTelemetry SDK Context Key SUPPRESS_TRACING")
+
 const registered = (): Api => Reflect.get(globalThis, Symbol.for("opentelemetry.js.api.1")) ?? {}
 
 const valuesIn = (all: Readonly<Record<symbol, unknown>>): Values => ({

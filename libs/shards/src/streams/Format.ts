@@ -26,6 +26,7 @@ export interface Chunk {
   readonly step?: string | undefined
   /** The number of the first entry of its attempt. */
   readonly attempt?: number | undefined
+  readonly isMarker?: true
   /** The positions of its entries have its revision. A restore uses their numbers again, but never a revision. */
   readonly isDated?: true
 }

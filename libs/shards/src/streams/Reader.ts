@@ -20,6 +20,8 @@ export interface Entry<A = unknown> {
   readonly step?: string
   /** An id of the attempt. When it changes for a `step`, the earlier attempt has failed. */
   readonly attempt?: string
+  /** The last attempt of the step has appended nothing, so none of its entries count. The value is "" in a stream of strings, and otherwise missing. */
+  readonly isMarker?: true
   /** So many entries before this one were removed by `keep` before the reader came to them. */
   readonly missed?: number
 }
@@ -64,6 +66,8 @@ export class Reader {
   private readonly retries = new Map<string, Format.Retry & { readonly revision: number }>()
   /** Those that `keep` has removed since the last entry that it has returned. */
   private missed = 0
+  /** Its user may have entries of failed attempts from an earlier reader. */
+  private readonly hasResumed: boolean
 
   constructor(
     store: Store,
@@ -76,6 +80,7 @@ export class Reader {
     this.store = store
     this.owner = owner
     this.name = name
+    this.hasResumed = Number(number) > 0
     this.id = id!
     this.number = Number(number)
     this.isDated = date !== undefined
@@ -193,14 +198,17 @@ export class Reader {
   }
 
   private entriesOf(stored: Client.KeyValue, first: number): Array<Entry> {
-    const { attempt, isDated, step, values } = Records.decode<Format.Chunk>(stored)
+    const { attempt, isDated, isMarker, step, values } = Records.decode<Format.Chunk>(stored)
     const last = lastIn(stored)
-    const origin = step === undefined ? undefined : { step, attempt: `${this.id}-${attempt}` }
+    const origin = step === undefined
+      ? undefined
+      : { step, attempt: `${this.id}-${attempt}`, ...isMarker && { isMarker } }
     this.writtenAt = stored.modRevision
     this.isDated = isDated === true
     const retry = step === undefined ? undefined : this.retries.get(step)
     // After a restore, a newer chunk may have an older number.
-    const isSkipped = retry !== undefined && last <= retry.last && stored.modRevision <= retry.revision
+    const isSkipped = retry !== undefined &&
+      (isMarker ? !this.hasResumed : last <= retry.last && stored.modRevision <= retry.revision)
     return values.slice(-(last - first + 1)).flatMap((value, at, all) => {
       const gap = last - all.length + at - this.number
       const missed = this.missed + gap

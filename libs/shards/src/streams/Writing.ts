@@ -15,6 +15,8 @@ export interface Source {
   readonly firsts: Map<string, number>
   /** It has no entries yet, and replaces the earlier attempts of its step. */
   readonly isRetry?: true
+  /** Its entries only show that it has appended nothing. */
+  readonly isMarker?: true
 }
 
 /** Why an owner with these streams cannot take this entry, if it cannot. */
@@ -46,7 +48,9 @@ export const append = (
     if (source?.firsts.has(name) === false) source.firsts.set(name, old.last + 1)
     const origin = source === undefined
       ? ""
-      : `,"step":${JSON.stringify(source.step)},"attempt":${source.firsts.get(name)}`
+      : `,"step":${JSON.stringify(source.step)},"attempt":${source.firsts.get(name)}${
+        source.isMarker ? `,"isMarker":true` : ""
+      }`
     let { last } = old
     for (const values of chunksOf(all)) {
       last += values.length

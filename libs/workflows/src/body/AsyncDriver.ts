@@ -1,9 +1,12 @@
 /** What only the driver of an async function knows, because a promise cannot be interrupted. */
+import type { Doubt } from "../core/State.ts"
 import type { InterruptMode } from "../journal/Format.ts"
 
 export interface AsyncDriver {
   /** The function has gone as far as it can. Returns why its run must pause, if it must. */
   readonly onRest: () => string | undefined
+  /** Why it may have returned by mistake. */
+  readonly doubts: () => ReadonlyArray<Doubt>
   /** Whether its code has used this single event. */
   readonly hasUsed: (event: string) => boolean
   /** The keys of the waits whose results it has not used. */

@@ -8,7 +8,7 @@ import * as Limits from "@dkv/shards/base/Limits"
 import type { Input } from "../core/Input.ts"
 import { nameOf, withoutNumber } from "../core/Numbering.ts"
 import type { BodyEnd, Ending, Outcome, Style } from "../core/Phase.ts"
-import type { State } from "../core/State.ts"
+import type { Doubt, State } from "../core/State.ts"
 import { mayNeedCompensation, type Request, type Step } from "../core/Step.ts"
 import * as Exits from "../journal/Exits.ts"
 import * as Format from "../journal/Format.ts"
@@ -16,7 +16,7 @@ import type { AsyncDriver } from "./AsyncDriver.ts"
 import { BodyScheduler } from "./BodyScheduler.ts"
 import { Finalizers, type Undo } from "./Finalizers.ts"
 import { FiberWatch, forStep } from "./FiberWatch.ts"
-import { type Instance, type Task, unstorable, Within } from "./Task.ts"
+import { type Instance, isUnstorable, type Task, unstorable, Within } from "./Task.ts"
 import type { AsyncResource } from "node:async_hooks"
 import * as AsyncContexts from "@dkv/shards/base/AsyncContexts"
 import * as Spans from "@dkv/shards/base/Spans"
@@ -27,6 +27,9 @@ import * as TurnServices from "./TurnServices.ts"
 import * as Getters from "@dkv/shards/base/Getters"
 import * as Names from "@dkv/shards/base/Names"
 import { Errors } from "./Errors.ts"
+import { PayloadError } from "@dkv/shards/base/errors/PayloadError"
+import * as StandIns from "@dkv/shards/base/errors/StandIns"
+import * as RunIds from "./RunIds.ts"
 import * as CallSites from "@dkv/shards/base/CallSites"
 
 export interface Definition {
@@ -145,7 +148,8 @@ export class Body {
     })
     this.watch = this.style === "async" ? undefined : new FiberWatch(this.fibers)
     const clock = TurnServices.clockOf(surroundings, Context.get(context, Clock.Clock), (millis) => this.sleep(millis))
-    this.context = (this.watch?.provide(context) ?? context).pipe(
+    const salted = RunIds.withSalt(context, entityId, this.style === "async" ? undefined : RunIds.saltOf(this.state))
+    this.context = (this.watch?.provide(salted) ?? context).pipe(
       Context.add(Clock.Clock, clock),
       Context.add(Random.Random, new TurnServices.TurnRandom(surroundings, random) as Random.Random),
       Context.add(Logger.CurrentLoggers, TurnServices.loggersOf(context)),
@@ -191,6 +195,45 @@ export class Body {
     surroundings.breach ??= textOf(CallSites.lineOf(CallSites.capture(undefined, 40)), text)
   }
 
+  /**
+   * An operation has failed with this error. A refusal of dkv pauses the run, because a `catch` or an `allSettled` would hide it. Returns
+   * false if the body may get the error: it is a result or bad data, or a recorded turn has had it.
+   */
+  refuse(error: unknown, lineOf?: () => string | undefined): boolean {
+    const { state: { phase, turn }, surroundings } = this
+    if (turn.kind !== "new" || phase._tag === "Stopping" || !surroundings.isOpen || this.errors.isAllowed(error)) {
+      return false
+    }
+    const reason = Exits.reasonOf(Cause.die(error))
+    if (error instanceof PayloadError && !isUnstorable(error)) {
+      this.errors.allow(error)
+      this.host.input({ _tag: "Refused", reason })
+      return false
+    }
+    const line = CallSites.lineOf(CallSites.capture(undefined, 40)) ?? lineOf?.()
+    surroundings.breach ??= textOf(line, `has a mistake: ${reason}`)
+    return true
+  }
+
+  /** The same for an operation in Effect. */
+  guard<A, E, R>(operation: () => Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
+    if (this.style === "async") return operation()
+    return Effect.catchDefect(Effect.suspend(operation), (defect) => this.refuse(defect) ? halt : Effect.die(defect))
+  }
+
+  /** Code has used the stand-in for the result of this step. */
+  onUnstored(name: string, { message }: { readonly message: string }): void {
+    const line = CallSites.lineOf(CallSites.capture(undefined, 40))
+    this.instance.abandoned = true
+    const text = `${line === undefined ? "" : `${line}: `}its code needs a result that is not stored: ${message}`
+    AsyncContexts.as(AsyncContexts.other, () => this.host.input({ _tag: "Unstored", name, text }))
+  }
+
+  /** Why it may have returned by mistake. */
+  doubts(): ReadonlyArray<Doubt> {
+    return [...this.finalizers.doubts(), ...this.driver?.doubts() ?? []]
+  }
+
   /** The name of a step that may be repeated. Compensations count apart, because the body may get less far in a replay. */
   numbered(kind: Format.Kind, given: string): string {
     const name = this.state.isUndoing ? `undo: ${given}` : given
@@ -204,7 +247,7 @@ export class Body {
     if (parent === undefined && !this.isInTurn()) return () => {}
     // A name of dkv has several of the program, such as the id of an actor and its call.
     if (key.length > 4 * Limits.nameLengthMax && !this.state.journal.entries.has(key)) {
-      this.block(Names.tooLong(`the name of the ${task.kind}`, task.name))
+      this.pause(new Error(Names.tooLong(`the name of the ${task.kind}`, task.name)))
       return () => {}
     }
     const waiters = this.waiters.get(key) ?? new Set()
@@ -255,18 +298,28 @@ export class Body {
   }
 
   /** Adds a compensation, or the option `undo` of the step with this key. */
-  addUndo(code: Undo, step?: string): void {
-    this.finalizers.add(code, step ?? this.origin)
+  addUndo(code: Undo, step?: string, doubt?: () => Doubt | undefined): void {
+    this.finalizers.add(code, step ?? this.origin, doubt)
   }
 
   /** Decodes a recorded result. If it does not fit, the run is blocked. */
   decode(task: Exits.Schemas & Pick<Task, "kind" | "name">, exit: Exits.Json | undefined): Effect.Effect<Exits.Any> {
+    const value = exit?._tag === "Success" && task.kind === "step" ? exit.value : undefined
+    if (StandIns.isJson(value)) {
+      if (task.successSchema === Schema.Void) return Effect.succeed(Exit.void)
+      return Effect.suspend(() => (this.onUnstored(task.name, value), halt))
+    }
     const decoded = this.orBlock(
       exit === undefined ? Effect.die("it is missing") : Exits.decode(task, exit),
       `the stored result of the ${task.kind} "${task.name}" does not fit the schema of this program`
     )
-    if (exit?._tag !== "Failure" || (task.kind !== "step" && task.kind !== "child")) return decoded
-    return Effect.map(decoded, (own) => (Exit.isFailure(own) && this.errors.expect(own.cause), own))
+    if (exit?._tag !== "Failure") return decoded
+    return Effect.map(decoded, (own) => {
+      if (Exit.isSuccess(own)) return own
+      this.errors.allow(Cause.squash(own.cause))
+      if (task.kind === "step" || task.kind === "child") this.errors.expect(own.cause)
+      return own
+    })
   }
 
   /** The next undo may rely on this one, so it waits until an operator has resumed the run. */
@@ -373,7 +426,10 @@ export class Body {
     const { next, state: { turn }, surroundings } = this
     if (this.outcome !== undefined) return
     this.next = undefined
-    if (surroundings.enter(turn)) this.asks = 0
+    if (surroundings.enter(turn)) {
+      this.asks = 0
+      if (this.watch !== undefined) this.watch.failures = 0
+    }
     AsyncContexts.within(this.root, this.code, () => this.fibers.run(next))
   }
 

@@ -14,6 +14,17 @@ export const OnError: Context.Reference<"pause" | "fail" | undefined> = Context.
 /** Those of one execution of a body. Mutable. */
 export class Errors {
   private readonly finals = new Set<unknown>()
+  private readonly results = new Set<unknown>()
+
+  /** The body gets this error as the result of an operation. */
+  allow(error: unknown): void {
+    this.results.add(error)
+  }
+
+  /** Any other error of an operation is a refusal of dkv. */
+  isAllowed(error: unknown): boolean {
+    return this.results.has(error) || this.isFinal(error)
+  }
 
   /** These defects count as expected: that of a step with `then: "fail"`, or of a child that has ended. */
   expect(cause: Cause.Cause<unknown>): void {
@@ -24,8 +35,8 @@ export class Errors {
     if (Context.get(annotations, Workflow.SuspendOnFailure)) return "suspend"
     if (!Cause.hasDies(cause)) return "undo"
     const error = Cause.squash(cause)
-    if (error instanceof Mistake || !Context.get(annotations, Workflow.CaptureDefects)) return "block"
-    if (isUnstorable(error)) return "pause"
+    if (!Context.get(annotations, Workflow.CaptureDefects)) return "block"
+    if (error instanceof Mistake || isUnstorable(error)) return "pause"
     const onError = Context.get(annotations, OnError) ?? (style === "plain" ? "fail" : "pause")
     const isFinal = cause.reasons.every((reason) => reason._tag !== "Die" || this.isFinal(reason.defect))
     return isFinal || onError === "fail" ? "undo" : "pause"

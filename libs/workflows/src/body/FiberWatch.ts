@@ -1,6 +1,6 @@
 /** What Effect's `Supervisor` shows of the fibers of one body, and of its attempts. */
 // @effect-diagnostics experimentalApiUsage:off
-import { Context, Effect, Fiber, type Scheduler, Supervisor } from "effect"
+import { Cause, Context, Effect, Exit, Fiber, type Scheduler, Supervisor } from "effect"
 import type { Step } from "../core/Step.ts"
 import * as KeptFrames from "./KeptFrames.ts"
 import { Within } from "./Task.ts"
@@ -14,6 +14,8 @@ const outside = {}
 
 /** Mutable. */
 export class FiberWatch implements Supervisor.Supervisor {
+  /** The fibers of the body that have failed in this turn. A timeout does not count. */
+  failures = 0
   private readonly scheduler: Scheduler.Scheduler
   /** The fibers that have forked or joined one, directly or not, within their `withCompensation`. */
   private readonly enclosers = new WeakMap<AnyFiber, ReadonlyArray<AnyFiber>>()
@@ -72,7 +74,10 @@ export class FiberWatch implements Supervisor.Supervisor {
     if (!this.others.delete(fiber) && !this.forever.delete(fiber)) this.promises.delete(fiber)
   }
 
-  onEnd(): void {}
+  onEnd(fiber: AnyFiber, exit: Exit.Exit<unknown, unknown>): void {
+    if (fiber.cache.scheduler !== this.scheduler || Exit.isSuccess(exit)) return
+    if (!Cause.hasInterruptsOnly(exit.cause) && !Cause.isTimeoutError(Cause.squash(exit.cause))) this.failures++
+  }
 
   private enclose(fiber: AnyFiber, outer: AnyFiber): void {
     const added = KeptFrames.isCompensated(outer) ? [outer, ...this.enclosersOf(outer)] : this.enclosersOf(outer)

@@ -1,5 +1,6 @@
 /** The undos and the finalizers of a body. Each finalizer has a scope of its own, so that its failure is known before the next. */
 import { Cause, Effect, Exit, Scope } from "effect"
+import type { Doubt } from "../core/State.ts"
 import type * as Exits from "../journal/Exits.ts"
 import type { Journal } from "../journal/Journal.ts"
 import * as OlderEntries from "../journal/OlderEntries.ts"
@@ -10,6 +11,8 @@ interface Finalizer {
   readonly code: Scope.Closeable | Undo
   /** The position of the result before it, or the key of the step that it undoes. */
   origin: number | string
+  /** Why the run must not simply succeed. */
+  readonly doubt?: (() => Doubt | undefined) | undefined
 }
 
 export class Finalizers {
@@ -37,8 +40,13 @@ export class Finalizers {
     return this.reserved = this.scope(origin)
   }
 
-  add(code: Undo, origin: Finalizer["origin"]): void {
-    this.all.push({ code, origin })
+  add(code: Undo, origin: Finalizer["origin"], doubt?: Finalizer["doubt"]): void {
+    this.all.push({ code, origin, doubt })
+  }
+
+  /** The first one is enough to explain a pause. */
+  doubts(): Array<Doubt> {
+    return this.all.values().flatMap(({ doubt }) => [doubt?.() ?? []].flat()).take(1).toArray()
   }
 
   /** An undoing that an older layout has begun keeps its order. Returns false if one of its finalizers is missing. */

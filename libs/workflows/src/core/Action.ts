@@ -49,6 +49,8 @@ export interface Note {
   /** The step whose result is stored for the first time. */
   readonly ended?: Step | undefined
   readonly labels?: Edits | undefined
+  /** Why schemas have refused payloads in that turn. */
+  readonly refused?: ReadonlyArray<string> | undefined
   /** An event that a wait gives back. */
   readonly unread?: Format.Queued | undefined
 }

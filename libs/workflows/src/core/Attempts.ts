@@ -47,6 +47,11 @@ export const run = (state: State, step: Step): void => {
   const isHurried = state.isUnwanted(step) && !attempts?.late && turns === 0
   if (state.now < dueAt && !isHurried && !state.hurried.has(step.key)) return state.waitUntil(step, dueAt)
   state.hurried.delete(step.key)
+  // The time by which an attempt is late, as after a hold or an outage, does not count for `retry.for`.
+  if (attempts?.series !== undefined && dueAt > 0 && state.now > dueAt) {
+    const series = [attempts.series[0] + state.now - dueAt, attempts.series[1]] as const
+    step.entry = { ...step.entry, dueAt: state.now, attempts: { ...attempts, series } }
+  }
   state.steps.move(step, "working")
   if (policy?.limit === undefined) return begin(state, step)
   // The ticket is in the journal before it is in the queue, so the run gives it up however it ends.
@@ -196,7 +201,7 @@ const onLost = (state: State, step: Step): void => {
 }
 
 const onError = (state: State, step: Step, failed: Extract<Attempted, { _tag: "Error" }>, isLost = false): void => {
-  const { cause, isMistake, reason: error, stack } = failed
+  const { isMistake, reason: error, stack } = failed
   const { now } = state
   const policy = step.request.policy!
   const before = attemptsOf(state, step)
@@ -225,16 +230,17 @@ const onError = (state: State, step: Step, failed: Extract<Attempted, { _tag: "E
   // A stop must not fail a run for good.
   const isSpared = failed.isByShutdown === true && policy.atEnd === "fail"
   const isCancelled = isLate && step.hasInterruptedChild && step.request.outlastsBody !== true
-  const isLast = isMistake || isCancelled || (!isSpared && (count - series[1] >= policy.attemptsMax || isTimeUp)) ||
+  const isLast = isMistake || failed.isLast === true || isCancelled ||
+    (!isSpared && (count - series[1] >= policy.attemptsMax || isTimeUp)) ||
     (before.lost ?? 0) >= Limits.lostAttemptsMax
   // A result drops the ticket from the journal, so the step releases its place first.
   if (isLast && ticket !== undefined) {
     state.steps.move(step, "working")
-    return state.act({ _tag: "Release", step, attempted: { ...failed, isMistake: true } })
+    return state.act({ _tag: "Release", step, attempted: { ...failed, isLast: true } })
   }
   if (isLast) {
     state.save(step, { attempts: { ...attempts, series: undefined, lost: undefined }, dueAt: undefined, ticket })
-    if (!isLate) return exhaust(state, step, `${titleOf(step)} has failed in attempt ${count}: ${error}`, cause)
+    if (!isLate) return exhaust(state, step, `${titleOf(step)} has failed in attempt ${count}`, failed)
     if (!isUnknown(step)) warnOfLoss(state, step)
     return state.steps.move(step, "parked")
   }
@@ -247,17 +253,24 @@ const onError = (state: State, step: Step, failed: Extract<Attempted, { _tag: "E
 const backoffMillis = ({ jitter }: State, { delayMillis, delayMillisMax }: Policy, failures: number): number =>
   Math.min(delayMillis * 2 ** Math.min(failures - 1, 64), delayMillisMax) * (1 + jitter / 4)
 
-const exhaust = (state: State, step: Step, message: string, cause: unknown): void => {
+const exhaust = (
+  state: State,
+  step: Step,
+  message: string,
+  { cause, isMistake }: Extract<Attempted, { _tag: "Error" }>
+): void => {
   const { error, stack } = step.entry.attempts!
-  if (step.request.policy?.atEnd === "fail") {
+  if (step.request.policy?.atEnd === "fail" && !isMistake) {
     if (step.request.outlastsBody === true) warnOfLoss(state, step)
-    return Results.end(state, step, Exits.withStack(Exits.defect(message, cause), stack))
+    // The body may show this message to a visitor, so the text of the program's error is only in its cause.
+    const defect = Exits.defect(cause === undefined ? `${message}: ${error}` : message, cause)
+    return Results.end(state, step, Exits.withStack(defect, stack))
   }
   if (step.request.hasLost?.() === true) {
     const text = `has lost a race and has used its attempts, so the run goes on without it: ${error}`
     state.act({ _tag: "Warn", step, text, stack, isLoss: false })
   }
-  pause(state, step, message)
+  pause(state, step, `${message}: ${error}`)
 }
 
 /** The run pauses with it, unless it has lost a race. */

@@ -28,6 +28,7 @@ import * as Results from "./Results.ts"
 import { invariant, type State } from "./State.ts"
 import * as StepStarts from "./StepStarts.ts"
 import * as Turns from "./Turns.ts"
+import * as Unstored from "./Unstored.ts"
 import * as Pauses from "./Pauses.ts"
 
 /** `jitter` is a random number in [0, 1). */
@@ -76,6 +77,10 @@ const dispatch = (state: State, input: Input): void => {
       return Turns.onRest(state, input)
     case "Breach":
       return Pauses.atBreach(state, input.reason)
+    case "Refused":
+      return void (turn.kind === "new" && (turn.refused ??= []).push(input.reason))
+    case "Unstored":
+      return phase._tag === "Draining" ? undefined : Unstored.onUse(state, input.name, input.text)
     case "Admitted":
       return Attempts.onAdmitted(state, input.step, input.turn)
     case "Attempted":

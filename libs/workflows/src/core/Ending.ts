@@ -82,7 +82,8 @@ export const settle = (state: State, { end }: In<"Stopping">): boolean => {
 
 /** Without an `end`, the body is cut off where it waits. */
 export const finalize = (state: State, end: BodyEnd | undefined): void => {
-  const ending = endingOf(state, end)
+  const ending = unlessInDoubt(state, endingOf(state, end))
+  if (ending === undefined) return
   if (Cleanup.giveUp(state) || pausesAtUnknown(state, ending) || (isUndone(ending) && LateResults.deliverNext(state))) {
     return
   }
@@ -90,6 +91,21 @@ export const finalize = (state: State, end: BodyEnd | undefined): void => {
   if (!isUndone(ending) || state.journal.isUndoing) onMarked(state, marking)
   else state.act({ _tag: "MarkUndoing", failure: ending._tag === "Failure" ? ending.exit : undefined })
 }
+
+/** Pauses a run that may succeed by mistake. A resume then completes it, and an interrupt undoes it. */
+const unlessInDoubt = (state: State, ending: Ending): Ending | undefined => {
+  const { entries, head, isInterrupted } = state.journal
+  const doubts = isUndone(ending) ? [] : state.doubts()
+  const keys = doubts.map(({ key }) => Format.excuses.doubt + key).filter((key) =>
+    head?.excused?.includes(key) !== true
+  )
+  if (keys.length === 0 || entries.values().some(({ isCleanup, isUndo }) => isUndo && !isCleanup)) return ending
+  if (isInterrupted) return { _tag: "Interrupt" }
+  const error = new Error(`${doubts.map(({ text }) => text).join(". Also, ")}. ${choice}`)
+  return void state.drain({ _tag: "Suspended", pause: { status: "paused", error, unreached: keys } })
+}
+
+const choice = "To complete this run as it is, resume it. To undo its steps, interrupt it"
 
 /**
  * A step without a result may have taken effect, but its undo needs that result. One without an undo may spoil the others:

@@ -10,6 +10,7 @@ import type { State } from "./State.ts"
 import type { Step } from "./Step.ts"
 import * as StepStarts from "./StepStarts.ts"
 import * as Turns from "./Turns.ts"
+import * as Unstored from "./Unstored.ts"
 import * as Waits from "./Waits.ts"
 
 export const advance = (state: State): void => {
@@ -46,7 +47,7 @@ const follow = (state: State): boolean => {
   StepStarts.startNew(state)
   if (state.phase._tag === "Draining") return false
   const next = nextResult(state)
-  if (next !== undefined) Turns.open(state, next)
+  if (next !== undefined) (next === state.repeat ? Unstored.onRepeated : Turns.open)(state, next)
   if (next !== undefined || steps.isWorking) return false
   if (Cleanup.isPending(state)) idle(state, "InCleanup")
   else if (steps.in.new.size > 0 && !state.isReplaying) idle(state, "Waiting")

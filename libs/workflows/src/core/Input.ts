@@ -45,6 +45,10 @@ export type Input =
   }
   /** It has moved outside of its turns. */
   | { readonly _tag: "Breach"; readonly reason: string }
+  /** It has given a payload that its schema refuses. */
+  | { readonly _tag: "Refused"; readonly reason: string }
+  /** The body or a step has used the stand-in for the result of the step with this name. */
+  | { readonly _tag: "Unstored"; readonly name: string; readonly text: string }
   // The answers to actions.
   | { readonly _tag: "Admitted"; readonly step: Step; readonly turn: Turn }
   | { readonly _tag: "Attempted"; readonly step: Step; readonly attempted: Attempted }
@@ -79,7 +83,7 @@ export type Input =
 export type Attempted =
   /** With `changes`, it has writes that commit with the result. */
   | { readonly _tag: "Result"; readonly exit: Exits.Json; readonly changes?: object | undefined }
-  /** After a mistake, only other code can help. So its attempt counts as the last one. */
+  /** After a mistake, only other code can help. So its attempt counts as the last one, and its run pauses. */
   | {
     readonly _tag: "Error"
     readonly reason: string
@@ -87,6 +91,8 @@ export type Attempted =
     readonly stack?: string | undefined
     readonly retryAfter?: RetryAfter | undefined
     readonly isMistake: boolean
+    /** It was the last one when it was lost. */
+    readonly isLast?: true
     /** The signal that stops this process has ended the work too. */
     readonly isByShutdown?: boolean
     /** The handler of a call has died, so it has committed nothing. */

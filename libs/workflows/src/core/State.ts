@@ -10,7 +10,7 @@ import type { Action, Note } from "./Action.ts"
 import { Cursor } from "./Cursor.ts"
 import { Numbering } from "./Numbering.ts"
 import type { Outcome, Phase, Waits } from "./Phase.ts"
-import type { Step } from "./Step.ts"
+import type { Request, Step } from "./Step.ts"
 import { StepTable } from "./StepTable.ts"
 import * as OlderEntries from "../journal/OlderEntries.ts"
 import type { Turn } from "./Turn.ts"
@@ -18,6 +18,14 @@ import type { Turn } from "./Turn.ts"
 /** If a rule of the core is broken, the pass ends, and its run is blocked. */
 export function invariant(condition: boolean, message: string): asserts condition {
   if (!condition) throw new Error(message)
+}
+
+type Named = Pick<Request, "firstName" | "kind" | "name">
+
+/** A body has returned, and may have meant something else. Its run pauses until an operator has excused the `key`. */
+export interface Doubt {
+  readonly key: string
+  readonly text: string
 }
 
 export interface Setting {
@@ -32,6 +40,7 @@ export interface Setting {
   readonly grace?: Grace | undefined
   /** Whether the body has added one. */
   readonly hasFinalizers: () => boolean
+  readonly doubts: () => ReadonlyArray<Doubt>
 }
 
 export class State implements Setting {
@@ -42,6 +51,7 @@ export class State implements Setting {
   readonly releasedAt: number
   readonly grace: Grace | undefined
   readonly hasFinalizers: () => boolean
+  readonly doubts: () => ReadonlyArray<Doubt>
   readonly cursor: Cursor
   readonly numbering: Numbering = new Numbering()
   readonly steps: StepTable = new StepTable()
@@ -67,6 +77,8 @@ export class State implements Setting {
   /** By their keys: the dropped steps whose results may still lead to compensations, and those that are yet to get them. */
   readonly left: Map<string, Step> = new Map()
   late: Array<Step> | undefined
+  /** The replay has stopped for this step. See `Unstored.ts`. */
+  repeat: Step | undefined
   /** The keys of the waits whose events the body has got. */
   readonly received: Set<string> = new Set()
 
@@ -90,7 +102,7 @@ export class State implements Setting {
 
   constructor(
     journal: Journal,
-    { assumed, followsCrash, grace, hasFinalizers, releasedAt = 0, replaysAtEnd }: Setting
+    { assumed, doubts, followsCrash, grace, hasFinalizers, releasedAt = 0, replaysAtEnd }: Setting
   ) {
     this.journal = journal
     this.followsCrash = followsCrash && !journal.isUndoing
@@ -99,6 +111,7 @@ export class State implements Setting {
     this.releasedAt = releasedAt
     this.grace = grace
     this.hasFinalizers = hasFinalizers
+    this.doubts = doubts
     this.cursor = new Cursor(journal)
     this.olderTimers = journal.entries.values().some(({ readings }) => readings)
       ? new OlderEntries.Timers(journal)
@@ -172,7 +185,7 @@ export class State implements Setting {
   }
 
   /** The idempotency key of a step: the same for all its attempts, and for no other step. */
-  keyOf({ entry, request }: Step): string {
+  keyOf({ entry, request }: { readonly entry: Format.Entry; readonly request: Named }): string {
     const { envelope: { address, requestId }, origin = requestId } = this.journal.start!
     const { head, seed = origin } = this.journal
     const step = `${request.kind}/${request.firstName ?? request.name}`

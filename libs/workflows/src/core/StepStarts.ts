@@ -10,6 +10,7 @@ import type { BodyEnd } from "./Phase.ts"
 import * as Results from "./Results.ts"
 import type { State } from "./State.ts"
 import { mayNeedCompensation, Step } from "./Step.ts"
+import * as Unstored from "./Unstored.ts"
 import * as Waits from "./Waits.ts"
 
 /** The body asks for a step. It starts after its turn, unless it is within another step. */
@@ -28,6 +29,7 @@ export const onAsk = (state: State, { isProtected, parent, request }: Extract<In
   step.isProtected ||= step.entry.isSpared === true
   step.isAwaited = true
   if (step.entry.exit !== undefined) {
+    if (request.kind === "step") Unstored.onAsk(state, request)
     if (step.state === "done" || step.state === "parked") Results.offer(state, step)
     return
   }

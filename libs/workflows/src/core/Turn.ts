@@ -25,6 +25,8 @@ export class Turn {
   /** A step of it may have begun without an entry, before the layout 5. */
   mayHideWork = false
   labels: Edits | undefined
+  /** Why schemas have refused payloads of the body. */
+  refused: Array<string> | undefined
   end: Extract<Input, { readonly _tag: "BodyEnded" | "FinalizersEnded" }> | undefined
   /** Why the code does not fit the journal. */
   mismatch: string | undefined

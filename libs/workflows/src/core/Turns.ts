@@ -81,6 +81,7 @@ export const onRest = (state: State, rest: Rest): void => {
   state.isBodyBusy = false
   if (rest.breach !== undefined) Pauses.atBreach(state, rest.breach)
   if (state.phase._tag === "Draining") return drop(state)
+  if (state.repeat !== undefined) return void (turn.isClosed = true)
   // The body has asked for a result that has had its turn, such as that of a child.
   if ((first?.entry.position ?? Infinity) <= (turn.isClosed ? Number.MAX_VALUE : turn.position)) {
     return Results.deliver(state, first!)
@@ -178,7 +179,7 @@ const block = (state: State, difference: string): void => {
 
 /** The replay is over. Stores this turn, and what the loose ones before it have asked for. */
 const store = (state: State, next: number, { draws, seed }: Rest): void => {
-  const { journal, turn, turn: { end, kind, labels, step }, unrecorded, unused } = state
+  const { journal, turn, turn: { end, kind, labels, refused, step }, unrecorded, unused } = state
   const entries = state.markers.splice(0)
   if (seed !== undefined && !journal.entries.has(Format.keyOf(Format.seedStep))) {
     entries.push({ ...Format.seedStep, seed })
@@ -196,7 +197,7 @@ const store = (state: State, next: number, { draws, seed }: Rest): void => {
   const entry = { ...turn.entry, next, draws: draws || undefined, ...turn.isThrown && { isThrown: true as const } }
   if (step !== undefined) step.entry = entry
   state.hasRecorded ||= kind === "new"
-  state.noteAll({ _tag: "Note", entries, labels, turn: entry, ended: Results.takeUnsaved(step) })
+  state.noteAll({ _tag: "Note", entries, labels, refused, turn: entry, ended: Results.takeUnsaved(step) })
 }
 
 /** The result is kept. Only the wait of a body that has broken the rules takes nothing, because that may be the wrong one. */

@@ -73,6 +73,8 @@ export interface Entry extends OlderFields {
   readonly attempts?: Attempts | undefined
   /** An attempt has appended to a stream, so the next one has to tell readers. */
   readonly hasAppended?: true | undefined
+  /** The streams to which its attempts have appended. */
+  readonly streams?: ReadonlyArray<Marker> | undefined
   /** Its place in a limit. */
   readonly ticket?: Ticket | undefined
   /** Of a memo: the finalizers of its step's attempt have not run, or not ended. See `core/inner/Reopening.ts`. */
@@ -132,6 +134,13 @@ export interface Attempts {
   readonly isRunning?: true | undefined
   /** Those of the present series that have ended with their process, or with its lease. */
   readonly lost?: number | undefined
+}
+
+/** What a step appends to a stream if only its failed attempts have. `keep` is missing for all entries. */
+export interface Marker {
+  readonly name: string
+  readonly json: string
+  readonly keep?: number | undefined
 }
 
 export interface Ticket {
@@ -347,6 +356,9 @@ export type InterruptMode = (typeof interruptModes)[number]
 
 /** Whether a step with this key undoes another one, or is part of a compensation. */
 export const isUndoKey = (key: string): boolean => /^\w+\/undo:? /.test(key)
+
+/** The beginnings of those keys in `Head.unreached` that stand for no missing undo. */
+export const excuses = { unstored: "unstored ", doubt: "doubt " } as const
 
 export const isControl = (name: string): boolean => Object.values<string>(control).includes(name)
 

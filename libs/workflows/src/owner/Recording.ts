@@ -9,6 +9,7 @@ import type { Owner } from "../pass/Pass.ts"
 import * as Children from "../steps/Children.ts"
 import { type Loaded } from "./PassOutcomes.ts"
 import type { Write } from "./Writer.ts"
+import * as RunTroubles from "./RunTroubles.ts"
 import * as CutCleanups from "./CutCleanups.ts"
 
 export const of = (
@@ -32,7 +33,7 @@ export const of = (
   return {
     pack: (value) => large.pack(value),
     keep: (reference) => Effect.map(large.keep(reference), () => Values.dropText(reference)),
-    note: ({ ended, entries, labels, turn, unread }, appended, done) => {
+    note: ({ ended, entries, labels, refused, turn, unread }, appended, done) => {
       const taken = ended?.entry.taken
       let rest = entries
       if (labels !== undefined) unstored = { ...unstored, ...labels }
@@ -58,6 +59,7 @@ export const of = (
           if (turn !== undefined && journal.head?.breachedAt !== undefined) {
             rows.putHead(changes, { breachedAt: undefined })
           }
+          if (refused !== undefined) RunTroubles.reportRefused(loaded, changes, turn!, refused)
           first?.(changes)
           putLabels(changes)
         },

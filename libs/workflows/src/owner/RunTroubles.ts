@@ -57,3 +57,27 @@ export const reportFailure = (
     sinceMillis
   })
 }
+
+/** The body has gone on after schemas have refused its payloads. One turn makes one report. */
+export const reportRefused = (
+  { journal: { head, start }, shared: { sender } }: Run,
+  changes: Changes,
+  turn: Format.Entry,
+  reasons: ReadonlyArray<string>
+): void => {
+  const { address, requestId } = start!.envelope
+  Troubles.report(sender, changes, address, {
+    key: hash("sha256", JSON.stringify([requestId, head?.generation, Format.keyOf(turn)]), "hex").slice(0, 20),
+    kind: "message",
+    status: "failed",
+    name: Format.nameOf(address),
+    id: start!.ownKey ?? address.entityId,
+    title: `${Format.titleOf(start!)} could not send ${
+      reasons.length === 1 ? "a payload" : `${reasons.length} payloads`
+    }`,
+    error: reasons[0]!,
+    stack: undefined,
+    isDeclared: false,
+    sinceMillis: turn.turnAt ?? turn.endedAt ?? turn.startedAt
+  })
+}

@@ -4,15 +4,25 @@ import * as Limits from "@dkv/shards/base/Limits"
 import type { Appended } from "@dkv/shards/storage/Changes"
 import type { Source } from "@dkv/shards/streams/Writing"
 import { Mistake } from "../body/Task.ts"
+import type { Marker } from "../journal/Format.ts"
 
 /** Commits what `take` returns then, before any later result of the run. */
 export type Write = (take: () => ReadonlyArray<Appended>, source: Source, done: () => void) => void
+
+/** In a stream of strings, the marker is an empty one. So a reader that joins the strings of an attempt needs no code for it. */
+export const markerOf = ({ json, keep, name }: Appended): Marker => ({
+  name,
+  json: json.startsWith(`"`) ? `""` : "null",
+  keep: keep < Infinity ? keep : undefined
+})
 
 export class Appender {
   private readonly source: Source
   private readonly write: Write
   private open: { readonly entries: Array<Appended>; length: number } | undefined
   private unstoredLength = 0
+  /** The streams that have an entry of this attempt. */
+  private readonly names = new Set<string>()
   private readonly waiting: Array<() => void> = []
 
   /** Readers may be browsers, so they get only a hash of the idempotency key. */
@@ -27,6 +37,13 @@ export class Appender {
     this.write(() => [], { ...this.source, isRetry: true }, () => {})
   }
 
+  /** A reader notices a new attempt by its entries. So each stream that has only those of failed attempts gets a marker. */
+  mark(streams: ReadonlyArray<Marker>): void {
+    const markers = streams.filter(({ name }) => !this.names.has(name))
+      .map(({ json, keep = Infinity, name }) => ({ name, json, keep }))
+    if (markers.length > 0) this.write(() => markers, { ...this.source, isMarker: true }, () => {})
+  }
+
   /** Calls `next` when there is space for more. */
   add(entry: Appended, next: () => void): void {
     if (this.unstoredLength > Limits.unstoredLengthMax) {
@@ -34,6 +51,7 @@ export class Appender {
         `it has appended ${Limits.unstoredLengthMax} bytes that are not stored yet, which is the limit: await each append`
       )
     }
+    this.names.add(entry.name)
     const length = entry.json.length + Limits.keyOverheadBytes
     const isNew = this.open === undefined || this.open.length >= Limits.chunkLengthMax
     const batch = this.open = isNew ? { entries: [] as Array<Appended>, length: 0 } : this.open!

@@ -3,6 +3,7 @@ import type { Reference } from "../large/Values.ts"
 import { Clock, Context, Effect, Scheduler } from "effect"
 import * as Limits from "@dkv/shards/base/Limits"
 import { repeatPause } from "@dkv/shards/base/Retries"
+import * as StandIns from "@dkv/shards/base/errors/StandIns"
 import * as Warnings from "@dkv/shards/base/Warnings"
 import type { Changes } from "@dkv/shards/storage/Changes"
 import type { Lock } from "@dkv/shards/storage/Commits"
@@ -13,7 +14,7 @@ import type { Action } from "../core/Action.ts"
 import { type Step, titleOf } from "../core/Step.ts"
 import * as Exits from "../journal/Exits.ts"
 import type { Limiter } from "../limits/Limiter.ts"
-import { Appender, type Write } from "./Appender.ts"
+import { Appender, markerOf, type Write } from "./Appender.ts"
 import * as AsyncContexts from "@dkv/shards/base/AsyncContexts"
 import type { Session } from "@dkv/shards/placement/Session"
 
@@ -47,6 +48,8 @@ interface Running {
   /** While its work runs. */
   job?: Task.Job | undefined
   appender?: Appender
+  /** Its result, before that is packed. */
+  value?: unknown
 }
 
 export class AttemptRunner {
@@ -191,7 +194,10 @@ export class AttemptRunner {
         }),
       append: (entry, next) => {
         if (this.all.get(step)?.job !== job) return next()
-        if (step.entry.hasAppended !== true) owner.input({ _tag: "Save", step, fields: { hasAppended: true } })
+        const { streams = [] } = step.entry
+        if (!streams.some(({ name }) => name === entry.name)) {
+          owner.input({ _tag: "Save", step, fields: { hasAppended: true, streams: [...streams, markerOf(entry)] } })
+        }
         appender().add(entry, next)
       },
       end: (ended) =>
@@ -213,6 +219,7 @@ export class AttemptRunner {
     const { limiter, lock } = this.dependencies
     running.slowAt = running.timeoutAt = Infinity
     running.job = undefined
+    if (given._tag === "Result" && given.exit._tag === "Success") running.value ??= given.exit.value
     if (given._tag === "Result" && Exits.hasLongStrings(given.exit)) return this.pack(step, running, given)
     let attempted = given
     if (given._tag === "Error" && running.hasTimedOut) {
@@ -223,12 +230,15 @@ export class AttemptRunner {
         reason: `it has not ended within its timeout of ${Task.of(step).timeoutMillis ?? Limits.stepMillis} ms`
       }
     } else if (given._tag === "Result") {
-      const isStep = step.request.kind === "step"
       const exit = Exits.packed(given.exit)
-      const reason = Exits.excessOf(exit, isStep ? "the step" : titleOf(step))
+      const reason = Exits.excessOf(exit, titleOf(step))
       if (reason === undefined) attempted = exit === given.exit ? given : { ...given, exit }
-      else attempted = isStep ? { _tag: "Error", reason, isMistake: true } : Task.result(Exits.defect(reason))
+      else if (step.request.kind !== "step") attempted = Task.result(Exits.defect(reason))
+      else if (exit._tag === "Failure") attempted = { _tag: "Error", reason, isMistake: true }
+      else attempted = Task.result(Exits.success(StandIns.jsonOf(running.value, reason)))
+      running.appender?.mark(step.entry.streams ?? [])
     }
+    running.value = undefined
     const report = (): void => {
       this.all.delete(step)
       if (attempted.changes !== undefined) this.changes.set(step, attempted.changes)

@@ -71,11 +71,11 @@ export class Pass {
   private afterNote: Array<() => void> | undefined
   private quietSince = 0
 
-  constructor(dependencies: Dependencies, journal: Journal, setting: Omit<Setting, "hasFinalizers">) {
+  constructor(dependencies: Dependencies, journal: Journal, setting: Omit<Setting, "doubts" | "hasFinalizers">) {
     const { context } = this.dependencies = dependencies
     const state = this.state = new State(journal, {
       ...setting,
-
+      doubts: () => this.body.doubts(),
       hasFinalizers: () => !this.body.finalizers.isEmpty
     })
     const clock = this.clock = Context.get(context, Clock.Clock)
@@ -182,6 +182,12 @@ export class Pass {
         this.progress()
         return body.deliver(action.step, action.isLate)
       case "Note": {
+        if (action.refused !== undefined) {
+          const text = `${Format.titleOf(state.journal.start!)} goes on without a payload: ${action.refused[0]}`
+          Effect.runForkWith(dependencies.context)(
+            Warnings.warn(`${dependencies.definition.workflow._tag} payload`, text)
+          )
+        }
         const waiting = this.afterNote = [] as Array<() => void>
         return owner.note(action, action.ended && Task.of(action.ended).appended, () => {
           if (this.afterNote === waiting) this.afterNote = undefined

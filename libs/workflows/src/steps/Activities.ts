@@ -1,8 +1,7 @@
-/** Effect's `Activity`. Its name and its attempt identify it, so a repeated name gets the first result. */
+/** Effect's `Activity`. Its name and its attempt identify it, so a repeated name gets the first result. That is right only for the same object. */
 import { Cause, Clock, Context, Effect, Exit, Fiber, Scope } from "effect"
 import { ClusterSchema } from "effect/cluster"
 import { type Activity, Workflow } from "effect/workflow"
-import * as Warnings from "@dkv/shards/base/Warnings"
 import * as Changes from "@dkv/shards/storage/Changes"
 import type { Body } from "../body/Body.ts"
 import { withSleep } from "../body/BodyScheduler.ts"
@@ -23,11 +22,20 @@ export const perform = (body: Body, activity: Any, attempt: number): Effect.Effe
     errorSchema,
     work: work(activity)
   } as const
-  const result = body.perform(task)
-  return body.state.cursor.taken.has(Format.keyOf(task))
-    ? Effect.andThen(warnOfRepeat(body, "activity", name), result)
-    : result
+  return Effect.withFiber((fiber) => {
+    const job = fiber.getRef(Task.Within)
+    const own = asked.get(body) ?? asked.set(body, new Map()).get(body)!
+    const first = own.get(task.name)
+    // A further attempt of a step makes the activities within it again.
+    const isNewAttempt = first?.job !== job && first?.job?.step.key === job?.step.key
+    if (first === undefined || isNewAttempt) own.set(task.name, { activity, job })
+    const isRepeat = first !== undefined && !isNewAttempt && first.activity !== activity
+    return isRepeat ? Effect.andThen(refuseRepeat(body, "activity", name), body.perform(task)) : body.perform(task)
+  })
 }
+
+/** The activities that a body has asked for, by the names of their steps. */
+const asked = new WeakMap<Body, Map<string, { readonly activity: Any; readonly job: Task.Job | undefined }>>()
 
 /** Effect makes an activity of a short sleep. Here it becomes a stored sleep, so that it does not delay a handover. */
 const briefSleep = Effect.fnUntraced(function*(body: Body, activity: Any, attempt: number) {
@@ -42,21 +50,24 @@ const briefSleep = Effect.fnUntraced(function*(body: Body, activity: Any, attemp
 
 /** A sleep of `DurableClock`. */
 export const sleep = Effect.fnUntraced(function*(body: Body, name: string, millis: number, isResident = false) {
-  if (body.state.cursor.taken.has(Format.keyOf({ kind: "sleep", name }))) yield* warnOfRepeat(body, "sleep", name)
+  const { cursor, journal, steps } = body.state
+  const key = Format.keyOf({ kind: "sleep", name })
+  // Two races may share a deadline that is not over.
+  const isOver = cursor.taken.has(key) && !steps.open.has(key) && journal.entries.get(key)?.position !== undefined
+  if (isOver) yield* refuseRepeat(body, "sleep", name)
   yield* WaitSteps.sleep(body, name, millis, { isResident })
 })
 
-const warnOfRepeat = (
-  { instance }: Body,
-  kind: "activity" | "sleep",
-  name: string
-): Effect.Effect<void> => {
-  const repeat = `the workflow ${instance.workflow._tag} repeats the ${kind} "${name}"`
-  const remedy = `use Workflows.${
-    kind === "sleep" ? "sleep" : "step"
-  }, which numbers repeated names, or give each its own name`
-  return Warnings.warn(repeat, `${repeat}, which takes place only once: ${remedy}`)
-}
+/** `Activity.retry` makes its own activities and sleeps anew each time. */
+const refuseRepeat = (body: Body, kind: "activity" | "sleep", name: string): Effect.Effect<void> =>
+  Effect.withFiber((fiber) => {
+    if (name.startsWith("Activity.retry/")) return Effect.void
+    const text = `repeats the name of the ${kind} "${name}", which takes place only once: ` +
+      `give each its own name, or use Workflows.${kind === "sleep" ? "sleep" : "step"}, which numbers repeated names`
+    if (fiber.getRef(Task.Within) === undefined) return Effect.sync(() => body.pauseAtDoubt(text))
+    body.pause(new Error(`its code ${text}`))
+    return Workflow.suspend(body.instanceOf(fiber.context))
+  })
 
 const work = (activity: Any): Task.Work =>
   Task.withInstance(({ state }, instance) => {

@@ -49,7 +49,7 @@ export const once = (
     return Effect.map(
       Effect.exit(Effect.provideService(effect, Changes.Current, changes)),
       (exit): Task.Ended => {
-        if (Exit.isFailure(exit)) return Task.result(Exits.ofEncoded(exit))
+        if (Exit.isFailure(exit)) return endOf(task.name, exit)
         return exit.value instanceof Later
           ? { _tag: "Wait", until: exit.value.until }
           : Task.result(Exits.success(), changes)
@@ -58,6 +58,15 @@ export const once = (
   })
   return Effect.flatten(body.perform({ ...task, ...nothing, kind: "send", work })) as Effect.Effect<void>
 }
+
+/** A refusal for the state of the receiver is a result. Any other error is a mistake in the code, which the body must not catch. */
+const endOf = (name: string, exit: Exit.Failure<unknown, never>): Task.Ended =>
+  Cause.squash(exit.cause) instanceof ActorError || Cause.hasInterruptsOnly(exit.cause)
+    ? Task.result(Exits.ofEncoded(exit))
+    : {
+      _tag: "Parked",
+      pause: { status: "paused", error: new Error(`it cannot send "${name}": ${Exits.reasonOf(exit.cause)}`) }
+    }
 
 const errorSchemas = new WeakMap<Schema.Top, Schema.Top>()
 

@@ -1,11 +1,13 @@
 /** The steps of both styles: their options, their names and their undos. A mistake in the options is thrown. */
-import { Cause, Context, type Duration, Effect, Exit, Result, Schema } from "effect"
-import { millisOf } from "@dkv/shards/base/time/Durations"
+import { Cause, Context, Effect, Exit, Result, Schema } from "effect"
+import * as Durations from "@dkv/shards/base/time/Durations"
 import * as Limits from "@dkv/shards/base/Limits"
 import type { Body } from "../body/Body.ts"
 import { Mistake, type Task, Within, type Work } from "../body/Task.ts"
 import * as Attempts from "../core/Attempts.ts"
-import type { Policy } from "../core/Step.ts"
+import type { Doubt } from "../core/State.ts"
+import { type Policy, type Step, titleOf } from "../core/Step.ts"
+import * as StandIns from "@dkv/shards/base/errors/StandIns"
 import * as Exits from "../journal/Exits.ts"
 import * as Format from "../journal/Format.ts"
 import * as LimitRules from "../limits/LimitRules.ts"
@@ -24,6 +26,9 @@ export interface Options extends StepDefaults.Defaults {
   readonly formerly?: string | ReadonlyArray<string> | undefined
 }
 
+/** `lost`: it has lost a race, so it is undone. `left`: the body has gone on without it, because work beside it has failed. */
+export type Fate = "kept" | "lost" | "left"
+
 export interface Code extends Exits.Schemas {
   readonly context: Context.Context<never>
   readonly work: Work
@@ -31,9 +36,14 @@ export interface Code extends Exits.Schemas {
   readonly source: unknown
 
   /** An error of the undo that fits its schema is final, and pauses the run. */
-  readonly undo: { readonly errorSchema: Schema.Top; readonly workOf: (result: unknown) => Work } | undefined
-  /** Whether the body has got the result of the step. */
-  readonly hasReturned: () => boolean
+  readonly undo: {
+    readonly errorSchema: Schema.Top
+    readonly workOf: (result: unknown) => Work
+    /** What it gets for a result that is not stored. */
+    readonly standIn: (name: string, stored: StandIns.Stored) => unknown
+  } | undefined
+  /** What has become of its result when the body returns. */
+  readonly fate: () => Fate
   readonly hasLost?: () => boolean
 }
 
@@ -56,9 +66,9 @@ export const plan = (body: Body, name: string, options: Options, code: Code): Ta
   const own = names.find((name) => entries.has(Format.keyOf({ kind: "step", name }))) ?? names[0]!
   const mistake = StepOptions.mistakeOf(options)
   if (mistake !== undefined) unlessRecorded(entries, { kind: "step", name: own }, new Error(mistake))
-  const millis: Millis = (...given) =>
+  const millis: Millis = (given) =>
     Result.getOrElse(
-      millisOf(...given),
+      given,
       (error) => (unlessRecorded(entries, { kind: "step", name: own }, error), Limits.stepMillis)
     )
   const filled = StepDefaults.fill(body, options, undo !== undefined)
@@ -80,7 +90,7 @@ export const plan = (body: Body, name: string, options: Options, code: Code): Ta
   if (task.policy!.limit !== undefined) checkNotHeld(body, task, task.policy!.limit)
   if (undo !== undefined && (!body.state.isUndoing || body.isCatching)) {
     // The undo has the step's own timeout, and never the default of the workflow.
-    addUndo(body, task, { ...undo, timeoutMillis: timeoutMillisOf(options, millis) }, code.hasReturned)
+    addUndo(body, task, { ...undo, timeoutMillis: timeoutMillisOf(options, millis) }, code.fate)
   }
   return task
 }
@@ -89,52 +99,75 @@ export const plan = (body: Body, name: string, options: Options, code: Code): Ta
 export const checkOptions = (options: Options): void => {
   const mistake = StepOptions.mistakeOf(options)
   if (mistake !== undefined) throw new Error(mistake)
-  const millis: Millis = (...given) => Result.getOrThrow(millisOf(...given))
+  const millis: Millis = Result.getOrThrow
   policyOf(options, millis)
   timeoutMillisOf(options, millis)
 }
 
-/** Another attempt would repeat the effect of the work, and have the same result. */
-export const encode = (schemas: Exits.Schemas, exit: Exits.Any): Effect.Effect<Exits.Json> =>
-  Effect.catchDefect(
-    Exits.encode(schemas, exit),
-    (defect) => Effect.die(new Mistake(Exits.reasonOf(Cause.die(defect))))
-  )
+/** Another attempt would repeat the effect of the work, and have the same result. So work that has succeeded gets a stand-in. */
+export const encode = (schemas: Exits.Schemas, exit: Exits.Any, step: Step): Effect.Effect<Exits.Json> =>
+  Effect.catchDefect(Exits.encode(schemas, exit), (defect) => {
+    const reason = Exits.reasonOf(Cause.die(defect))
+    return Exit.isSuccess(exit)
+      ? Effect.succeed(Exits.success(StandIns.jsonOf(exit.value, `in the result of ${titleOf(step)}, ${reason}`)))
+      : Effect.die(new Mistake(reason))
+  })
 
 /** The undo is registered before its step, and looks into the journal. So it also runs if the body never gets the result. */
 const addUndo = (
   body: Body,
   task: Task,
   undo: NonNullable<Code["undo"]> & { readonly timeoutMillis: number },
-  hasReturned: () => boolean
+  fate: () => Fate
 ): void => {
   const { asyncContext, context, name, policy } = task
   const { instance, state: { journal } } = body
-  body.addUndo((exit) => {
-    const entry = journal.entries.get(Format.keyOf(task))
-    const stored = entry?.isStopped === true ? undefined : entry?.exit
-    if ((Exit.isSuccess(exit) && hasReturned()) || instance.abandoned || stored?._tag !== "Success") return Effect.void
-    const perform = (result: unknown) =>
-      Effect.flatten(body.perform({
-        kind: "step",
-        name: undoNameOf(body, name),
-        policy: { ...Attempts.defaults, limit: policy!.limit },
-        timeoutMillis: undo.timeoutMillis,
-        asyncContext,
-        successSchema: Schema.Void,
-        errorSchema: undo.errorSchema,
-        work: undo.workOf(result)
-      }))
-    const onFailure = (error: unknown) =>
-      Effect.sync(() => body.onFailedUndo(`the undo of "${name}"`, Exits.reasonOf(Cause.fail(error))))
-    return Effect.flatten(body.decode(task, stored)).pipe(
-      Effect.flatMap(perform),
-      Effect.catch(onFailure),
-      Effect.asVoid,
-      Effect.provideContext(context)
-    )
-  }, Format.keyOf(task))
+  const key = Format.keyOf(task)
+  const resultOf = (): Exits.Success | undefined => {
+    const { exit, isStopped } = journal.entries.get(key) ?? {}
+    return exit?._tag === "Success" && isStopped !== true ? exit : undefined
+  }
+  const doubt = (): Doubt | undefined =>
+    fate() === "left" && resultOf() !== undefined ? { key, text: leftStep(name, body.style) } : undefined
+  body.addUndo(
+    (exit) => {
+      const stored = resultOf()
+      // An earlier release has undone a step that was left, too.
+      const isDue = !Exit.isSuccess(exit) || fate() === "lost" || journal.entries.has(`step/${undoNameOf(body, name)}`)
+      if (!isDue || instance.abandoned || stored === undefined) return Effect.void
+      const perform = (result: unknown) =>
+        Effect.flatten(body.perform({
+          kind: "step",
+          name: undoNameOf(body, name),
+          policy: { ...Attempts.defaults, limit: policy!.limit },
+          timeoutMillis: undo.timeoutMillis,
+          asyncContext,
+          successSchema: Schema.Void,
+          errorSchema: undo.errorSchema,
+          work: undo.workOf(result)
+        }))
+      const onFailure = (error: unknown) =>
+        Effect.sync(() => body.onFailedUndo(`the undo of "${name}"`, Exits.reasonOf(Cause.fail(error))))
+      const result = StandIns.isJson(stored.value)
+        ? Effect.succeed(undo.standIn(name, stored.value))
+        : Effect.flatten(body.decode(task, stored))
+      return result.pipe(
+        Effect.flatMap(perform),
+        Effect.catch(onFailure),
+        Effect.asVoid,
+        Effect.provideContext(context)
+      )
+    },
+    key,
+    doubt
+  )
 }
+
+const leftStep = (name: string, style: Body["style"]): string =>
+  `its body has caught a failure beside the step "${name}", which has succeeded and has an undo. It may have meant to keep that step, ` +
+  `or to undo it: use ${
+    style === "async" ? "Promise.allSettled in place of Promise.all" : "Effect.result around each branch"
+  }, and check each result`
 
 /** A step of the body may have the usual name. No step gets the number 0. An undoing that has begun keeps its records. */
 const undoNameOf = ({ state: { cursor, journal: { entries } } }: Body, name: string): string => {
@@ -165,10 +198,10 @@ export const heldKeys = ({ entries, start }: Body["state"]["journal"]): Array<st
   return [...start!.heldKeys ?? [], ...ticket ? LimitRules.keysHeldBy(ticket) : []]
 }
 
-type Millis = (name: string, input: Duration.Input, least?: number) => number
+type Millis = (given: Result.Result<number, unknown>) => number
 
 const timeoutMillisOf = ({ timeout }: Options, millis: Millis): number =>
-  timeout === undefined ? Limits.stepMillis : millis("timeout", timeout, 1)
+  timeout === undefined ? Limits.stepMillis : millis(Durations.timeoutMillisOf("timeout", timeout, 1))
 
 const policyOf = ({ interruptible, limit: given, retry }: Options, millis: Millis): Policy => {
   const { defaults } = Attempts
@@ -184,16 +217,20 @@ const policyOf = ({ interruptible, limit: given, retry }: Options, millis: Milli
   if (!(attempts >= 1) || !["pause", "fail"].includes(then)) {
     throw new Error(`in retry, attempts must be at least 1, and then must be "pause" or "fail". It is ${shown(retry)}`)
   }
-  const delayMillis = millis("retry.delay", retry.delay ?? defaults.delayMillis)
+  const delayMillis = millis(Durations.millisOf("retry.delay", retry.delay ?? defaults.delayMillis))
   return {
     limit,
     isInterruptible,
 
     attemptsMax: Number(attempts),
     atEnd: then,
-    forMillis: millis("retry.for", retry.for ?? (attempts < Infinity ? Infinity : defaults.forMillis)),
+    forMillis: millis(
+      Durations.millisOf("retry.for", retry.for ?? (attempts < Infinity ? Infinity : defaults.forMillis))
+    ),
     delayMillis,
-    delayMillisMax: millis("retry.maxDelay", retry.maxDelay ?? Math.max(delayMillis, defaults.delayMillisMax))
+    delayMillisMax: millis(
+      Durations.millisOf("retry.maxDelay", retry.maxDelay ?? Math.max(delayMillis, defaults.delayMillisMax))
+    )
   }
 }
 

@@ -5,7 +5,7 @@ import { type Body, nothing } from "../body/Body.ts"
 import { Mistake } from "../body/Task.ts"
 import type * as Exits from "../journal/Exits.ts"
 import * as Format from "../journal/Format.ts"
-import { millisOf } from "@dkv/shards/base/time/Durations"
+import { millisOf, timeoutMillisOf } from "@dkv/shards/base/time/Durations"
 import { unlessRecorded } from "../body/InvalidTime.ts"
 import * as CallSites from "@dkv/shards/base/CallSites"
 import type { Wait } from "../core/Step.ts"
@@ -107,7 +107,8 @@ export const next = (
 ): ReturnType<typeof event> => {
   checkSecondWait(body, awaited)
   let name = body.numbered("event", awaited.name)
-  const given = millisOf("timeout", timeout, -Infinity)
+  // A later wait of a loop may get what is left of a deadline, which can be any number.
+  const given = (name.includes("#") ? millisOf : timeoutMillisOf)("timeout", timeout, -Infinity)
   if (Result.isFailure(given)) unlessRecorded(body.state.journal.entries, { kind: "event", name }, given.failure)
   let timeoutMillis = Math.max(0, Result.getOrElse(given, () => 0))
   for (const [option, test] of [["drop", drop], ["match", match]] as const) {

@@ -1,10 +1,11 @@
 /**
- * Patches the clock, chance and `fetch` of the process. The patches act only on the body whose turn is open. All other code gets the
+ * Patches the clock, chance and the HTTP requests of the process. The patches act only on the body whose turn is open. All other code gets the
  * original functions. `docs/reference/workflow-rules/process.md` lists them.
  */
 // @effect-diagnostics globalDate:off globalFetch:off nodeBuiltinImport:off
 import nodeCrypto from "node:crypto"
 import { syncBuiltinESMExports } from "node:module"
+import * as Requests from "./Requests.ts"
 import * as TemporalNow from "./TemporalNow.ts"
 
 /** What the open turn answers. Undefined and false leave a call to the original. `callee` is the function that was called. */
@@ -13,7 +14,7 @@ export interface Answers {
   /** 32 bytes. */
   readonly draw: (kind: "random" | "uuid", callee: Function) => Buffer | undefined
   readonly onRandomBytes: (callee: Function) => void
-  readonly refusesFetch: (callee: Function) => boolean
+  readonly onRequest: Requests.Notify
 }
 
 /** All copies of dkv in a process share the patches. */
@@ -27,7 +28,7 @@ interface Shared {
   dateUsers: number
 }
 
-export const shared: Shared = (globalThis as Record<symbol, Shared>)[Symbol.for("dkv/globals/1")] ??= {
+export const shared: Shared = (globalThis as Record<symbol, Shared>)[Symbol.for("dkv/globals/2")] ??= {
   turn: undefined,
   testClock: undefined,
   patches: new WeakSet(),
@@ -94,11 +95,7 @@ const bytes: Patch = (original: Function) =>
     return original.apply(this, given)
   }
 
-const request: Patch = (original: Function) =>
-  function fetch(this: unknown, ...given: Array<unknown>): unknown {
-    // The body stops here. A rejection would run its `catch`.
-    return shared.turn?.refusesFetch(fetch) === true ? Promise.withResolvers().promise : original.apply(this, given)
-  }
+const onRequest: Requests.Notify = (what, callee) => shared.turn?.onRequest(what, callee)
 
 type Place = readonly [owner: () => object, name: string, patch: Patch]
 
@@ -106,7 +103,7 @@ const ofGlobals: ReadonlyArray<Place> = [
   [() => Date, "now", now],
   ...TemporalNow.names.map((name): Place => [TemporalNow.owner, name, TemporalNow.patchOf(name, timeFor)]),
   [() => Math, "random", random],
-  [() => globalThis, "fetch", request],
+  [() => globalThis, "fetch", Requests.patchOfFetch(onRequest)],
   [() => crypto, "randomUUID", uuid],
   [() => crypto, "getRandomValues", bytes]
 ]
@@ -141,6 +138,7 @@ export const patch = (): void => {
 // Libraries copy these functions when they load. And a later sync would also copy the fake timers of a test, for good.
 for (const place of [...ofGlobals, ...ofNodeCrypto]) patchOne(place)
 syncBuiltinESMExports()
+Requests.watchHttp(onRequest)
 
 /** A number from 0 to below 1. */
 export const fractionOf = (bytes: Buffer): number => Number(bytes.readBigUInt64BE() >> 11n) / 2 ** 53

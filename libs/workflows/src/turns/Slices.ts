@@ -9,6 +9,7 @@ import { createHook, AsyncResource } from "node:async_hooks"
 import * as Timers from "node:timers"
 import * as Limits from "@dkv/shards/base/Limits"
 import * as Globals from "./Globals.ts"
+import * as TurnConsole from "./TurnConsole.ts"
 
 export interface Slice {
   readonly answers: Globals.Answers & { readonly onOutsideWork: (callee: Function) => void }
@@ -18,7 +19,7 @@ export interface Slice {
 
 /** A test may replace both with fakes. */
 const { setImmediate } = Timers
-const elapsed = performance.now.bind(performance)
+export const elapsed: () => number = performance.now.bind(performance)
 
 /** The pairs of immediates in one pass of the event loop. */
 const pairsMax = 256
@@ -62,6 +63,7 @@ const open = (own: number): void => {
   running = waiting[head++]!
   if (2 * head >= waiting.length) [waiting, head] = [waiting.slice(head), 0]
   Globals.replaceDate()
+  TurnConsole.replace()
   hook.enable()
   Globals.shared.turn = running.answers
   running.open()
@@ -70,7 +72,10 @@ const open = (own: number): void => {
 const close = (): void => {
   const slice = running
   running = Globals.shared.turn = undefined
-  if (slice !== undefined) Globals.restoreDate()
+  if (slice !== undefined) {
+    Globals.restoreDate()
+    TurnConsole.restore()
+  }
   hook.disable()
   pairs--
 

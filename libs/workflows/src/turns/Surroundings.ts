@@ -7,6 +7,7 @@ import * as AsyncContexts from "@dkv/shards/base/AsyncContexts"
 import * as CallSites from "@dkv/shards/base/CallSites"
 import * as Limits from "@dkv/shards/base/Limits"
 import type { Answers } from "./Globals.ts"
+import * as Requests from "./Requests.ts"
 import * as Slices from "./Slices.ts"
 
 export interface Moment {
@@ -32,6 +33,8 @@ export class Surroundings implements Answers {
   private readonly seed: () => string
   private moment: Moment = { at: 0 }
   private reads = 0
+  private loopEndsAt = 0
+  private mayDrawBytes = false
   private sequences: Map<string, number> | undefined
 
   /** Where the body has last started a timer or I/O. */
@@ -63,13 +66,15 @@ export class Surroundings implements Answers {
 
   now(callee: Function): number | undefined {
     if (!this.isCalling) return undefined
-    if (++this.reads <= Limits.clockReadsMax) return this.moment.at
+    // A sort may read it millions of times.
+    if (++this.reads === Limits.clockReads) this.loopEndsAt = Slices.elapsed() + Limits.clockLoopMillis
+    if (this.reads <= Limits.clockReads || Slices.elapsed() < this.loopEndsAt) return this.moment.at
     this.report(callee, "waits for the clock, which stands still between two operations: use a sleep of the run")
     // Only an error ends such a loop.
     throw new Error(this.breach)
   }
 
-  /** Each package has its own sequences, so the draws of a logger or a tracer cannot shift those of the program. */
+  /** Each package has its own sequences, so a tracer cannot shift the values of the program. Stored runs rely on their names. */
   draw(kind: string, callee: Function): Buffer | undefined {
     return this.isCalling && this.realChances === 0 ? this.next(kind, CallSites.packageOfCaller(callee)) : undefined
   }
@@ -91,18 +96,28 @@ export class Surroundings implements Answers {
     }
   }
 
+  /** For values that are stored, and that should still come from the seed where they can. */
+  withRandomBytes<A>(code: () => A): A {
+    this.mayDrawBytes = true
+    try {
+      return code()
+    } finally {
+      this.mayDrawBytes = false
+    }
+  }
+
   onRandomBytes(callee: Function): void {
-    if (!this.isCalling || this.realChances > 0) return
+    if (!this.isCalling || this.realChances > 0 || this.mayDrawBytes) return
     this.report(
       callee,
       "draws random bytes, so each replay would get other ones: use randomUUID(), or move that into a step"
     )
   }
 
-  refusesFetch(callee: Function): boolean {
-    if (!this.isCalling) return false
-    this.report(callee, "calls fetch, which each replay would repeat. Nothing was sent: move it into a step")
-    return true
+  onRequest(what: string, callee: Function): void {
+    if (!this.isCalling) return
+    this.report(callee, `${what}, which each replay would repeat. Nothing was sent: move it into a step`)
+    Requests.refuseAll(this.body)
   }
 
   onOutsideWork(callee: Function): void {

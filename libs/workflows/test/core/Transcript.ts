@@ -143,7 +143,13 @@ class Player {
   }
 
   private begin(followsCrash: boolean): void {
-    const setting = { followsCrash, assumed: new Set<string>(), replaysAtEnd: false, hasFinalizers: () => false }
+    const setting = {
+      followsCrash,
+      assumed: new Set<string>(),
+      replaysAtEnd: false,
+      hasFinalizers: () => false,
+      doubts: () => []
+    }
     this.state = new State(this.journal, setting)
     this.input({ _tag: "Begin" })
   }

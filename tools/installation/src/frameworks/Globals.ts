@@ -14,8 +14,6 @@ const packages = [
   "jest@30.5.2",
   "p-limit@7.3.3",
   "p-queue@10.0.0",
-  "pino@10.4.0",
-  "uuid@14.0.3",
   "vitest@5.1.2",
   Clone.zod
 ]
@@ -84,19 +82,15 @@ const files = {
   "libraries.js": `
     import limit from "p-limit"
     import Queue from "p-queue"
-    import pino from "pino"
-    import { v4 } from "uuid"
     import { z } from "zod"
     import { probe } from "./probe.js"
-    const log = pino(pino.destination({ dest: "orders.log", sync: false }))
     const Line = z.object({ id: z.uuid().default(() => crypto.randomUUID()) }).refine(async () => true)
     await probe(async (run) => {
       const [two, queue] = [limit(2), new Queue({ concurrency: 2 })]
       const pack = (item) => run.step("pack", () => item)
-      log.info("begun")
       const limited = await Promise.all([1, 2, 3].map((item) => two(pack, item)))
       const queued = await Promise.all([4, 5, 6].map((item) => queue.add(() => pack(item))))
-      return [limited, queued, v4(), await Line.parseAsync({})]
+      return [limited, queued, await Line.parseAsync({})]
     })`,
   "vitest.test.js": withFakeTimers("vi", `import { expect, test, vi } from "vitest"`, "probe.js"),
   "jest.test.js": withFakeTimers("jest", `import { jest } from "@jest/globals"`, "global.js")

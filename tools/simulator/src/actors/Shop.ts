@@ -101,7 +101,7 @@ const purchase = Effect.fnUntraced(function*({ bank, rounds }: Outside, release:
   }
   yield* append("send", name, 2)
   if (payload.round > 0) return yield* Workflows.continueWith(Purchase, { ...payload, round: payload.round - 1 })
-  yield* Workflows.wait(Approval, { timeout: payload.waitMillis })
+  yield* Workflows.wait(Approval, { timeout: `${payload.waitMillis} millis` })
 })
 
 /** The payments that a round needs for its success. One that has lost a race need not take place. */

@@ -48,6 +48,12 @@ const ofBug = "Deploy a fix for this error, and then resume the run. Its finishe
 
 const ofPause = ({ head, inOrder, isInterrupted }: Journal): string => {
   const { reason = "", unreached } = head!
+  if (unreached?.[0]?.startsWith(Format.excuses.unstored) === true) {
+    return "Deploy a fix, and then resume the run. If the code still uses that result, its step runs again with its key."
+  }
+  if (unreached?.[0]?.startsWith(Format.excuses.doubt) === true) {
+    return "Check its steps. To complete the run as it is, resume it. To undo its steps, interrupt it."
+  }
   if (unreached !== undefined) {
     return "Check that work, and undo it by hand if it has taken effect. Then resume the run: it goes on without that undo."
   }

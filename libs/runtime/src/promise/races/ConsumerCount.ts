@@ -15,6 +15,8 @@ type Origin = "event" | { readonly name: string; readonly dueAt: number }
 export class ConsumerCount {
   /** Whether code has wanted the result at its arrival, or since. */
   isTaken = false
+  /** A `Promise.all` that code has wanted has failed, and this promise was part of it. */
+  isLeftByAll = false
   /** The value or the error, once a race may have got it. */
   outcome: unknown = unknown
   /** Its result comes from the wait for an event, or from a sleep that has ended. */
@@ -72,6 +74,15 @@ export class ConsumerCount {
       for (const source of this.sources) source.remove()
     }
     this.sources = winners
+  }
+
+  /** It is a `Promise.all`, and has failed. */
+  leaveSources(): void {
+    if (this.users === 0) return
+    for (const source of this.sources) {
+      source.isLeftByAll = true
+      source.leaveSources()
+    }
   }
 
   private remove(): void {

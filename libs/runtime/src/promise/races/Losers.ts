@@ -16,6 +16,10 @@ export class Losers {
   /** By the code that is running. */
   private passed: Passed | undefined
 
+  get hasPending(): boolean {
+    return this.pending.size > 0
+  }
+
   /** Their race is over. */
   add(losers: ReadonlyArray<object>): void {
     for (const loser of losers) this.pending.add(loser)

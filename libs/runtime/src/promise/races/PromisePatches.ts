@@ -88,6 +88,7 @@ const setUp = (begin: () => Promise<unknown>, hasWinner: boolean): Promise<unkno
   const echo = result.then(
     (value) => consumers.settle(value, hasWinner ? winners(value) : members.filter(({ isSettled }) => isSettled)),
     (error) => {
+      if (!hasWinner) consumers.leaveSources()
       consumers.settle(error, winners(error))
       throw error
     }

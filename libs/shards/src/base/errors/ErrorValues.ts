@@ -6,6 +6,7 @@ import { Failure } from "./Failure.ts"
 import * as FailureClasses from "./FailureClasses.ts"
 import * as Json from "../Json.ts"
 import * as Limits from "../Limits.ts"
+import * as StandIns from "./StandIns.ts"
 
 /** Throws `Json.Refused`, but never for an error or a part of one. */
 export const encode = (value: unknown): unknown => Json.encode(value, encodeError)
@@ -16,6 +17,8 @@ export const isStorable = (value: unknown): boolean => Result.isSuccess(Result.t
 
 /** It cuts the messages of a large error if that saves its data and its causes. */
 const encodeError = (error: Error): unknown => {
+  const standIn = StandIns.storedOf(error)
+  if (standIn !== undefined) return standIn
   const tries: Array<unknown> = []
   for (const messageLengthMax of ErrorFields.messageLengths) {
     const { isWhole, written } = writeError(error, messageLengthMax)
@@ -51,7 +54,7 @@ const writeError = (outermost: Error, messageLengthMax: number) => {
 }
 
 const decodeError = (fields: ErrorFields.Fields): Error =>
-  fields._tag === "Failure"
+  StandIns.isJson(fields) ? StandIns.make(fields) as Error : fields._tag === "Failure"
     ? FailureClasses.restore(
       ErrorFields.restore(fields, new Failure(String(fields.message), fields.data)),
       fields.subclass

@@ -1,5 +1,5 @@
 /**
- * A defect that only other code can mend. An attempt with it counts as the last one. A body that ends with it is blocked, because a
- * typing error must not undo its steps.
+ * A defect that only other code can mend. An attempt with it counts as the last one. A body with it pauses, because a typing
+ * error must not undo its steps.
  */
 export class Mistake extends Error {}

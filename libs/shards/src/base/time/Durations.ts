@@ -29,13 +29,18 @@ export const millisOf = (
   return Result.fail(new ActorsError({ message: `${name} ${value} is no time: ${why}` }))
 }
 
-/** The same for a retention, which people often give as a number of days. */
-export const retentionMillisOf = (name: string, input: Duration.Input): Result.Result<number, ActorsError> =>
+/** The same for a time that people often give as a small number of a larger unit. A number alone counts milliseconds. */
+const unlessBare = (unit: string): typeof millisOf => (name, input, least) =>
   typeof input === "number" && input > 0 && input < 1000
     ? Result.fail(
-      new ActorsError({ message: `${name} ${input} has no unit: write for example "${input} days" or "${input} ms"` })
+      new ActorsError({
+        message: `${name} ${input} has no unit: write for example "${input} ${unit}" or "${input} ms"`
+      })
     )
-    : millisOf(name, input)
+    : millisOf(name, input, least)
+
+export const retentionMillisOf: typeof millisOf = unlessBare("days")
+export const timeoutMillisOf: typeof millisOf = unlessBare("seconds")
 
 /** The remedy for a unit that is given as a further argument. */
 export const asOneValue = `give the time as one value, such as "2 days". A number alone counts milliseconds`

@@ -91,8 +91,11 @@ const rival = (body: Body, lane: Block, place: Place): Promise<Values> => {
   })
 }
 
-const wait = ({ probe, run }: Body, { event, hasMatch, timeoutMillis: timeout }: Wait): Promise<string> =>
-  run.wait(Definitions.asyncEvent(probe.number, event), { timeout, ...hasMatch && { match: isMatch } })
+const wait = ({ probe, run }: Body, { event, hasMatch, timeoutMillis }: Wait): Promise<string> =>
+  run.wait(Definitions.asyncEvent(probe.number, event), {
+    timeout: Definitions.timeoutOf(timeoutMillis),
+    ...hasMatch && { match: isMatch }
+  })
     .then((value) => typeof value === "string" ? value : "timeout")
 
 const control = async (body: Body, op: Exclude<Op, Leaf>, place: Place & { parent: Visit }): Promise<Values> => {

@@ -90,3 +90,7 @@ export const asyncFlowOf = (flows: AsyncFlows, program: Program, run: number): A
   if (run === 0 && program.hasDefault) return flows.FlowWithDefault
   return run === 0 && program.pausesAtBug ? flows.PausingFlow : flows.AsyncFlow
 }
+
+/** A short timeout needs its unit. */
+export const timeoutOf = (millis: number | undefined): `${number} millis` | undefined =>
+  millis === undefined ? undefined : `${millis} millis`

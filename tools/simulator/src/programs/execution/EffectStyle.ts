@@ -4,7 +4,7 @@ import { Cause, Effect, Exit, type Layer, Option, Schema, type Scope } from "eff
 import { Activity, DurableClock, DurableDeferred, Workflow, type WorkflowEngine } from "effect/workflow"
 import * as Names from "../language/Names.ts"
 import { type Block, isLeaf, isMatch, type Leaf, type Op, type Step } from "../language/Program.ts"
-import { effectEvent, EffectFlow, Output, settings, type Tally } from "./Definitions.ts"
+import { effectEvent, EffectFlow, Output, settings, type Tally, timeoutOf } from "./Definitions.ts"
 import type { Visit } from "./History.ts"
 import { type Host, type Place, Probe, top, valueOf, type Values } from "./Probe.ts"
 import * as Service from "./Service.ts"
@@ -132,7 +132,7 @@ const leaf = (body: Body, op: Leaf, visit: Visit): Code<string> => {
       return Effect.as(Workflows.sleep(Names.present(number, op), probe.timeOf(op, visit)), "ok")
     case "wait": {
       const event = effectEvent(number, op.event)
-      const options = { timeout: op.timeoutMillis, ...op.hasMatch && { match: isMatch } }
+      const options = { timeout: timeoutOf(op.timeoutMillis), ...op.hasMatch && { match: isMatch } }
       const value = op.isOwn
         ? DurableDeferred.await(event)
         : Effect.map(Workflows.wait(event, options), Option.getOrNull)

@@ -77,7 +77,7 @@ export const make = ({ isAlive, isOlder, recorder }: Pick<Host, "isAlive" | "isO
           undo: (_, { key }) => work(payload, "undo", key)
         })
         for (let count = 0; count < takes; count++) {
-          const id = see(payload, await run.wait(Message, { timeout: timeoutMillis }))
+          const id = see(payload, await run.wait(Message, { timeout: `${timeoutMillis} millis` }))
           await run.step("note", ({ key }) => work(payload, "note", key, id))
         }
         if (sleepMillis > 0) await run.sleep("rest", sleepMillis)
@@ -95,7 +95,7 @@ export const make = ({ isAlive, isOlder, recorder }: Pick<Host, "isAlive" | "isO
         Effect.promise(() => work(payload, name, key, id))
       yield* Workflows.step("open", attempt("open"), { undo: (_, given) => attempt("undo")(given) })
       for (let count = 0; count < takes; count++) {
-        const value = yield* Workflows.wait(EffectMessage, { timeout: timeoutMillis })
+        const value = yield* Workflows.wait(EffectMessage, { timeout: `${timeoutMillis} millis` })
         yield* Workflows.step("note", attempt("note", see(payload, Option.getOrUndefined(value))))
       }
       if (sleepMillis > 0) yield* Workflows.sleep("rest", sleepMillis)
