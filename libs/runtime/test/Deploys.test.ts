@@ -3,7 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Layer, Option, Schema } from "effect"
 import { ClusterSchema, Entity } from "effect/cluster"
 import { Rpc } from "effect/rpc"
-import { MessageRepairs } from "../src/admin.ts"
+import { MessageLists, MessageRepairs } from "../src/admin.ts"
 import * as UnknownFields from "@dkv/shards/storage/encoding/UnknownFields"
 import { Actor, Actors } from "../src/index.ts"
 import * as Observed from "./Observed.ts"
@@ -75,8 +75,40 @@ test("an operator discards a blocked message, and the next one runs", () =>
     )
     yield* Effect.all([drained, stuck("blocked", 0)])
     assert.strictEqual(yield* run(Old.state("one")), "a")
-    assert.strictEqual((yield* failed(1))[0]!.name, "Discount")
+    yield* failed(0)
   }))
+
+test(
+  "a blocked inbox is reported once, and not while a runner that is up can handle its message",
+  () =>
+    Effect.gen(function*() {
+      const { client, process, store, stuck } = yield* Observed.make
+      const troubles: Array<Actors.Trouble> = []
+      const hook = Actors.onTrouble((trouble) => Effect.sync(() => troubles.push(trouble)))
+      for (const _ of [1, 2]) yield* process(Layer.provide(first, hook))
+      const newer = yield* process(Layer.provide(next, hook))
+      yield* Effect.sleep(3000)
+      for (const id of "abcdef") {
+        yield* client.put(`actors/state/Cart/state-${id}`, JSON.stringify({ version: 2, state: "new" }))
+        yield* newer.run(Effect.all([
+          Cart.send(`call-${id}`).Discount(),
+          Cart.send(`payload-${id}`).Add({ item: "b" }),
+          Cart.send(`state-${id}`).Add({ item: "a" }),
+          Basket.send(`type-${id}`).Discount()
+        ]))
+      }
+      yield* Effect.sleep(20_000)
+      const blocked = (yield* MessageLists.stuck("blocked")(store, {}, {})).items
+      assert.deepStrictEqual([new Set(blocked.map(({ id }) => id.slice(0, -2))).size, troubles], [4, []])
+      // The rollback leaves them blocked.
+      yield* Effect.all([newer.stop, Effect.sleep(80_000), stuck("blocked", blocked.length)])
+      assert.sameDeepMembers(
+        troubles.map(({ error, id, kind, message, status }) => [kind, status, id, message, error]),
+        blocked.map(({ id, message, reason }) => ["message", "blocked", id, message, reason])
+      )
+    }),
+  200_000
+)
 
 test("the messages of an actor and an entity wait until their layers are built", () =>
   Effect.gen(function*() {

@@ -1,7 +1,7 @@
 import { assert } from "@effect/vitest"
 import { Clock, DateTime, Effect, Option, Schema } from "effect"
 import { Rpc } from "effect/rpc"
-import { MessageLists, MessageRepairs } from "../src/admin.ts"
+import { Counts, MessageLists, MessageRepairs } from "../src/admin.ts"
 import { Actor, type Actors } from "../src/index.ts"
 import * as Observed from "./Observed.ts"
 import * as Runners from "./Runners.ts"
@@ -55,23 +55,40 @@ test("a repeating timer goes on when an operator cancels its hanging handler", (
     const { failed, rung, store, stuck, use } = yield* open
     yield* use((timer) => timer.every("1 second").Ring({ text: "hangs" }))
     yield* MessageRepairs.cancel(store, { entityType: "Alarm", entityId: "one" }, (yield* stuck("slow", 1))[0]!.message)
-    yield* Effect.andThen(failed(1), Effect.sleep(2500))
-    assert.isAbove(rung.length, 2)
+    yield* Effect.andThen(Runners.until(Effect.void, () => rung.length > 2), failed(0))
     assert.strictEqual(yield* MessageRepairs.retryAll(store, {}), 0)
   }))
 
-test("a cancelled timer stays cancelled when all failed messages are retried, and can be retried alone", () =>
+test("a cancelled timer is no failure, and can be retried by its id", () =>
   Effect.gen(function*() {
     const { drained, failed, rung, store, use } = yield* open
     const actor = { entityType: "Alarm", entityId: "one" }
     yield* use((timer) => timer.after("1 day").Ring({ text: "cancelled" }))
     const { message } = (yield* MessageLists.timers(store, actor, {})).items[0]!
-    yield* Effect.andThen(MessageRepairs.cancel(store, actor, message), failed(1))
+    yield* MessageRepairs.cancel(store, actor, message)
+    assert.deepStrictEqual([(yield* Counts.totals(store)).failed, (yield* Counts.byType(store)).types], [0, []])
     assert.strictEqual(yield* MessageRepairs.retryAll(store, {}), 0)
-    yield* Effect.andThen(drained, failed(1))
+    yield* Effect.andThen(drained, failed(0))
     assert.deepStrictEqual(rung, [])
-    yield* Effect.andThen(MessageRepairs.retry(store, message), failed(0))
+    yield* Effect.andThen(MessageRepairs.retry(store, message), drained)
+    assert.deepStrictEqual(rung, ["cancelled"])
   }))
+
+for (const text of ["works", "dies"]) {
+  test(`the id from an earlier list cancels a repeating timer whose handler ${text}`, () =>
+    Effect.gen(function*() {
+      const { keys, rung, store, use } = yield* open
+      const actor = { entityType: "Alarm", entityId: "one" }
+      for (const millis of [0, 2500]) {
+        yield* Effect.andThen(use((timer) => timer.every("1 second").Ring({ text })), Effect.sleep(millis))
+        const { message } = (yield* MessageLists.timers(store, {}, {})).items[0]!
+        yield* Effect.andThen(Effect.sleep(3200), MessageRepairs.cancel(store, actor, message))
+        const { length } = rung
+        yield* Effect.sleep(3000)
+        assert.deepStrictEqual([rung.length, yield* keys("shard/")], [length, []])
+      }
+    }))
+}
 
 test("a repeating timer that is set again keeps its time, also if it is due, unless it has changed or was cancelled", () =>
   Effect.gen(function*() {

@@ -5,7 +5,7 @@ import { stepsOf } from "@dkv/shards/storage/Changes"
 import { assert } from "@effect/vitest"
 import { Array as Arr, Effect, Schema } from "effect"
 import { Rpc } from "effect/rpc"
-import { MessageRepairs, Purging } from "../src/admin.ts"
+import { MessageRepairs, PausedMessages, Purging } from "../src/admin.ts"
 import { Actor } from "../src/index.ts"
 import * as Observed from "./Observed.ts"
 import { test } from "./Virtual.ts"
@@ -59,6 +59,18 @@ test("a pause outlasts its runner, and a retry has all attempts again", () =>
     assert.strictEqual(yield* MessageRepairs.retryAll(store, { entityType: "List" }), 1)
     yield* Effect.sleep(5000)
     assert.deepStrictEqual([(yield* stuck("blocked", 1))[0]!.status, bad.attempts], ["paused", 4])
+  }))
+
+test("a retry finds a paused inbox that no runner has listed", () =>
+  Effect.gen(function*() {
+    const { bad, drained, items, layer, paused, process, runner, store, stuck } = yield* open()
+    yield* Effect.andThen(runner.stop, stuck("blocked", 0))
+    assert.strictEqual((yield* PausedMessages.find(store, paused.message))?.record.paused?.reason, "no bank")
+    assert.strictEqual(yield* MessageRepairs.retryAll(store, { entityType: "Other" }), 0)
+    assert.strictEqual(yield* MessageRepairs.retryAll(store, {}), 1)
+    bad.isBroken = false
+    yield* Effect.andThen(process(layer), drained)
+    assert.deepStrictEqual(yield* items, ["bad", "next"])
   }))
 
 test("a discarded message leaves no key, and its inbox goes on", () =>

@@ -179,7 +179,7 @@ it.effect("the handler of a cancelled message does not begin, or does not commit
     control.gate.openUnsafe()
     assert.strictEqual(yield* run(Counter.call("bob").Get()), 0)
     assert.sameMembers(control.begun, [1, 100])
-    yield* messages("failed", 3)
+    yield* messages("failed", 0)
     assert.strictEqual(yield* cancel(running!), 1)
     assert.strictEqual(yield* cancel({ ...running!, message: "5" }), 3)
     assert.strictEqual(yield* exitCode("actors", "retry", queued!.message), 0)

@@ -23,14 +23,15 @@ type Hook<R = never> = (trouble: Troubles.Trouble) => Effect.Effect<unknown, unk
 class NotReported extends Schema.Error<NotReported>("NotReported")({ message: Schema.String }) {}
 
 /**
- * Gives `hook` each run that fails, pauses or is blocked, and each sent message that fails or pauses its inbox. Provide this layer to
+ * Gives `hook` each run that fails, pauses or is blocked, and each sent message that does the same. Provide this layer to
  * those of the workflows and actors, so that it is there before they run.
  *
  * Each report comes at least once, also after a crash. If the hook fails, or takes more than 30 seconds, it gets the report again later.
  */
 export const onTrouble = <R = never>(hook: Hook<R>): Layer.Layer<never, never, R | Actors> =>
   Layer.effectDiscard(Effect.gen(function*() {
-    const [{ register, sender }, context] = [yield* Actors, yield* Effect.context<R>()]
+    const [{ register, router, sender }, context] = [yield* Actors, yield* Effect.context<R>()]
+    sender.troubles.ask = router.call
     const note = (hasHook: boolean): void => void (sender.troubles.hasHook = hasHook)
     yield* register(behaviourOf(sender, (trouble) => Effect.setContext(hook(trouble), context), context))
     // It stays set while the runner stops, because its last steps may still fail.

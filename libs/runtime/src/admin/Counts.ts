@@ -6,7 +6,7 @@ import * as Failing from "@dkv/workflows/journal/Failing"
 import * as Labels from "@dkv/workflows/journal/Labels"
 import * as Format from "@dkv/workflows/journal/Format"
 import * as RunIndex from "@dkv/workflows/journal/RunIndex"
-import { textOf } from "@dkv/shards/storage/Layout"
+import { scheduleType, textOf } from "@dkv/shards/storage/Layout"
 import * as Records from "@dkv/shards/storage/Records"
 import { folders } from "@dkv/shards/storage/Folders"
 import type { Store } from "@dkv/shards/storage/Store"
@@ -93,11 +93,12 @@ export const byType = Effect.fnUntraced(function*(store: Store): Effect.fn.Retur
   const shards = yield* Shards.inUse(store)
   const inShards = (list: "inbox" | "timers") =>
     Effect.map(Effect.forEach(shards, (shard) => client.count({ prefix: layout[list](shard) }), together), Num.sumAll)
+  const ownTimers = yield* client.count({ prefix: layout.requestsOfType(scheduleType) })
   return {
     types: yield* Effect.forEach([...new Set([...found.flat(), ...failed.keys()])].sort(), ofType, together),
     hasMoreFailed: more,
     inbox: yield* inShards("inbox"),
-    timers: yield* inShards("timers")
+    timers: Math.max(0, (yield* inShards("timers")) - ownTimers)
   }
 })
 

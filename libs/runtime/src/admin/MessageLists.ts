@@ -1,6 +1,7 @@
 /** Lists the messages that wait in an inbox, wait for their time, or have failed. */
 import type { Client, ClientError } from "@dkv/client"
 import { Effect, Option } from "effect"
+import * as Calls from "@dkv/shards/storage/encoding/Message"
 import type { Entity, NoticeKind } from "@dkv/shards/storage/Layout"
 import * as Records from "@dkv/shards/storage/Records"
 import type { Store } from "@dkv/shards/storage/Store"
@@ -37,22 +38,24 @@ export const firstWaiting = Effect.fnUntraced(
   }
 )
 
-/** The earliest first. The keys of timers have only times. So with a type they come by actor, and only each page is sorted by time. */
+/** The earliest first, without those of dkv itself. The keys of timers have only times. So with a type they come by actor, and only each page is sorted by time. */
 export const timers = Effect.fnUntraced(function*(
   store: Store,
   filter: AdminKeys.Filter,
   paging: Pages.Paging
 ): Effect.fn.Return<Pages.Page<Message>, Failure> {
   const { layout } = store
+  const timerAt = (key: string): Effect.Effect<Message | undefined, ClientError> =>
+    Effect.map(viewAt(store, key), (view) => view?.type.startsWith("dkv/") === true ? undefined : view)
   if (filter.entityType === undefined) {
     const prefixes = (yield* Shards.inUse(store)).map((shard) => layout.timers(shard))
-    return yield* Pages.list(Pages.merged(store, prefixes), paging, (key) => viewAt(store, key))
+    return yield* Pages.list(Pages.merged(store, prefixes), paging, timerAt)
   }
   const timerOf = Effect.fnUntraced(function*(key: string) {
     const record: Row | undefined = yield* requestAt(store, key)
     if (record?.head?.alarm !== undefined) return yield* viewAt(store, layout.prefix + record.head.alarm)
     if (record?.deliverAt === undefined) return undefined
-    return yield* viewAt(store, layout.timer(Records.nameOf(record), record.deliverAt))
+    return yield* timerAt(layout.timer(Records.nameOf(record), record.deliverAt))
   })
   const requests = Pages.range(store, AdminKeys.requests(layout) + AdminKeys.startOf(filter))
   const page = yield* Pages.list(requests, paging, timerOf)
@@ -102,6 +105,9 @@ export const isListingOf = ({ layout }: Store, filter: AdminKeys.Filter, finishe
   (layout.prefix + Records.decode<Records.Finished>(finished).keys[1])
     .startsWith(AdminKeys.requests(layout) + AdminKeys.startOf(filter))
 
+/** How an operator names a message that waits. All ticks of a repeating timer have one id. */
+export const idOf = ({ envelope }: Records.Request): string => Calls.of(envelope).timer?.id ?? envelope.requestId
+
 export const requestAt = (store: Store, key: string): Effect.Effect<Records.Request | undefined, ClientError> =>
   Effect.map(Pages.read(store, key), (stored) => stored && Records.decodePending(stored))
 
@@ -113,6 +119,6 @@ const viewAt = Effect.fnUntraced(
     const start: Row | undefined = isPart(address)
       ? yield* requestAt(store, store.layout.keyed(address, "run", ""))
       : undefined
-    return { ...messageOf(record), ...start?.ownKey !== undefined && { key: start.ownKey } }
+    return { ...messageOf(record), message: idOf(record), ...start?.ownKey !== undefined && { key: start.ownKey } }
   }
 )

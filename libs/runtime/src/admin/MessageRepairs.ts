@@ -6,30 +6,31 @@ import * as Limits from "@dkv/shards/base/Limits"
 import * as FinalReplies from "../retention/FinalReplies.ts"
 import * as StoredRequests from "@dkv/shards/storage/StoredRequests"
 import { Changes } from "@dkv/shards/storage/Changes"
-import type { Entity } from "@dkv/shards/storage/Layout"
+import * as Message from "@dkv/shards/storage/encoding/Message"
+import { type Entity, scheduleType } from "@dkv/shards/storage/Layout"
 import * as Records from "@dkv/shards/storage/Records"
 import type { Store } from "@dkv/shards/storage/Store"
 import * as Format from "@dkv/workflows/journal/Format"
 import { AdminError } from "./AdminError.ts"
 import { attempt, change, decodeOption, type Failure } from "./Application.ts"
 import * as AdminKeys from "./AdminKeys.ts"
-import { firstWaiting, isListingOf, requestAt } from "./MessageLists.ts"
+import { firstWaiting, idOf, isListingOf, requestAt } from "./MessageLists.ts"
 import * as Pages from "./Pages.ts"
 import * as PausedMessages from "./PausedMessages.ts"
 import { defectOf } from "./Views.ts"
 
 /** Lets a paused message run again, or puts a failed one at the end of its inbox. */
 export const retry = Effect.fnUntraced(function*(store: Store, message: string): Effect.fn.Return<void, Failure> {
-  const paused = yield* PausedMessages.find(store, message)
+  const paused = yield* Effect.andThen(checkId(message), () => PausedMessages.find(store, message))
   if (paused === undefined || !(yield* PausedMessages.resume(store, paused))) yield* retryFailed(store, message)
 })
 
 const retryFailed = Effect.fnUntraced(function*(store: Store, message: string): Effect.fn.Return<void, Failure> {
-  const { exit, listing, revision } = yield* findFailed(store, message)
+  const { exit, revision } = yield* findFailed(store, message)
   if (!(yield* change(store, (commits) => StoredRequests.reset(store, commits, message, exit.id)))) {
     return yield* notFailed(message)
   }
-  yield* store.client.compareAndDelete(listing, revision)
+  yield* store.client.compareAndDelete(AdminKeys.finished(store.layout, "failed", exit), revision)
 })
 
 /**
@@ -44,7 +45,7 @@ export const retryAll = (store: Store, filter: AdminKeys.Filter): Effect.Effect<
     const replies = yield* Pages.read(store, store.layout.prefix + Records.decode<Records.Finished>(finished).keys[0])
     if (replies?.modRevision !== finished.modRevision) return 0
     const stored = Records.decode<Records.Replies>(replies)
-    if (isCancelled(stored)) return 0
+    if (FinalReplies.isCancelled(Records.exitOf(stored)!)) return 0
     const retried = Effect.as(retryFailed(store, stored.requestId), 1)
     return yield* Effect.catchIf(retried, ({ reason }) => reason === "NotFound", () => Effect.succeed(0))
   })
@@ -62,50 +63,45 @@ export const retryAll = (store: Store, filter: AdminKeys.Filter): Effect.Effect<
     Stream.concat(
       Stream.mapEffect(
         PausedMessages.all(store, filter),
-        (one) => Effect.map(PausedMessages.resume(store, one), Number)
+        (one) => Effect.map(PausedMessages.resume(store, one), Number),
+        { concurrency: Limits.readsMax }
       )
     ),
     Stream.runSum
   )
 }
 
-/** A runner writes the same text when it cancels the handler of a timer. 0.3.0 has no other mark. */
-const cancelled = "an operator has cancelled the message"
-
-const isCancelled = (replies: Records.Replies): boolean => {
-  const reply = Records.exitOf(replies)
-  return reply !== undefined && Object(defectOf(reply.exit)?.defect).message === cancelled
-}
-
-/** A message that has ended with a defect: its final reply, and the key and the revision of its listing. */
+/** A message that has ended with a defect: its final reply, and the revision of its listing. */
 export const findFailed = Effect.fnUntraced(function*(store: Store, message: string) {
-  yield* checkId(message)
   const stored = yield* Pages.read(store, store.layout.replies(message))
   const replies = stored && Records.decode<Records.Replies>(stored)
   const exit = replies && Records.exitOf(replies)
   if (exit?.requestId !== message || defectOf(exit.exit) === undefined) return yield* notFailed(message)
   yield* checkNoWorkflow(replies!.address)
-  return { exit, listing: AdminKeys.finished(store.layout, "failed", exit), revision: stored!.modRevision }
+  return { exit, revision: stored!.modRevision }
 })
 
 /**
- * Ends a message or a timer with a defect, so it is a failed message that only a retry by its id runs again. Its caller gets an answer. Its handler is
- * interrupted, and its transaction does not commit.
+ * Ends a message or a timer with a defect. Only a retry by its id runs it again. Its caller gets an answer. Its handler is interrupted,
+ * and its transaction does not commit.
  */
 export const cancel = Effect.fnUntraced(function*(
   store: Store,
   entity: Entity,
   message: string
 ): Effect.fn.Return<void, Failure> {
-  yield* Effect.andThen(checkId(message), checkNoWorkflow(entity))
+  yield* Effect.all([checkId(message), checkNoWorkflow(entity), checkNoSchedule(entity)])
   if (yield* cancelAtRunner(store, entity, message)) return
-  const record = yield* find(store, entity, message)
-  if (record === undefined) {
-    return yield* AdminError.of("NotFound", `${entity.entityType} "${entity.entityId}" has no message ${message}`)
+  // A tick may finish first, and then the next one takes its place.
+  for (let round = 0; round < Limits.cancelRoundsMax; round++) {
+    const record = yield* find(store, entity, message)
+    if (record === undefined) {
+      return yield* AdminError.of("NotFound", `${entity.entityType} "${entity.entityId}" has no message ${message}`)
+    }
+    if (yield* end(store, record, FinalReplies.cancelled)) return
+    if (!Message.repeats(Message.of(record.envelope).timer)) break
   }
-  if (!(yield* end(store, record, cancelled))) {
-    return yield* AdminError.of("Refused", `the message ${message} has finished already, so it cannot be cancelled`)
-  }
+  return yield* AdminError.of("Refused", `the message ${message} has finished already, so it cannot be cancelled`)
 })
 
 /** Asks the runner to end a call or a timer that it has listed as slow. Returns false if there is none. */
@@ -121,13 +117,15 @@ const cancelAtRunner = Effect.fnUntraced(function*({ client, layout }: Store, en
     (yield* client.compareAndSwap(found.key, found.modRevision, "", { keepLease: true })).succeeded
 })
 
-/** Only a timer or a finished request has to be searched for. */
+/** The id of a repeating timer is that of its first tick, which may also be a failed message. So timers come first. */
 const find = Effect.fnUntraced(function*(store: Store, entity: Entity, requestId: string) {
+  const search = (isMeant: (record: Records.Request) => boolean) =>
+    Effect.map(Stream.runHead(Stream.filter(StoredRequests.requests(store, entity), isMeant)), Option.getOrUndefined)
+  const tick = yield* search((record) => Message.of(record.envelope).timer !== undefined && idOf(record) === requestId)
+  if (tick !== undefined) return tick
   const address = (yield* firstWaiting(store, entity))?.envelope.address
-  const isMeant = (record: Records.Request | undefined): boolean => record?.envelope.requestId === requestId
   const waiting = address && (yield* requestAt(store, store.layout.pending({ address, requestId })))
-  if (isMeant(waiting)) return waiting
-  return Option.getOrUndefined(yield* Stream.runHead(Stream.filter(StoredRequests.requests(store, entity), isMeant)))
+  return waiting ?? (yield* search(({ envelope }) => envelope.requestId === requestId))
 })
 
 /**
@@ -212,7 +210,7 @@ const defectFor = (requestId: string, millis: number, message: string): Reply.Wi
   exit: { _tag: "Failure", cause: [{ _tag: "Die", defect: { name: "Error", message } }] }
 })
 
-const checkId = (message: string): Effect.Effect<void, AdminError> =>
+export const checkId = (message: string): Effect.Effect<void, AdminError> =>
   /^-?\d{1,20}$/.test(message)
     ? Effect.void
     : Effect.fail(AdminError.of("Invalid", `"${message}" is no id of a message: give the number that the lists show`))
@@ -223,6 +221,12 @@ export const checkNoWorkflow = (entity: Entity): Effect.Effect<void, AdminError>
     ? Effect.fail(
       AdminError.of("Refused", `${entity.entityType} is part of a workflow: resume, interrupt or purge that workflow`)
     )
+    : Effect.void
+
+/** A schedule stops for good without its one message. */
+export const checkNoSchedule = ({ entityId, entityType }: Entity): Effect.Effect<void, AdminError> =>
+  entityType === scheduleType
+    ? Effect.fail(AdminError.of("Refused", `the schedule ${entityId} needs this message: use dkvctl schedules pause`))
     : Effect.void
 
 const notFailed = (message: string): AdminError =>

@@ -1,6 +1,6 @@
 /** Removes failed and paused messages, and all that an actor has. */
 import { Client, type ClientError, Transaction } from "@dkv/client"
-import { Effect, Stream } from "effect"
+import { Effect, Option, Stream } from "effect"
 import * as Limits from "@dkv/shards/base/Limits"
 import * as Retention from "../retention/Retention.ts"
 import { stepsOf } from "@dkv/shards/storage/Changes"
@@ -28,10 +28,14 @@ export const failed = (store: Store, filter: AdminKeys.Filter): Effect.Effect<nu
 
 /** The same for one message, which may also be paused. Its inbox then goes on. */
 export const message = Effect.fnUntraced(function*(store: Store, id: string): Effect.fn.Return<number, Failure> {
-  const paused = yield* PausedMessages.find(store, id)
-  if (paused !== undefined) yield* MessageRepairs.end(store, paused.record, "an operator has discarded the message")
-  const finished = yield* Pages.read(store, (yield* MessageRepairs.findFailed(store, id)).listing)
-  return yield* Retention.remove(store, finished === undefined ? [] : [finished])
+  const paused = yield* Effect.andThen(MessageRepairs.checkId(id), () => PausedMessages.find(store, id))
+  if (paused !== undefined) {
+    yield* MessageRepairs.checkNoSchedule(paused.record.envelope.address)
+    yield* MessageRepairs.end(store, paused.record, "an operator has discarded the message")
+  }
+  const { exit } = yield* MessageRepairs.findFailed(store, id)
+  const { kvs } = yield* store.client.getMany(AdminKeys.listingsOf(store.layout, exit))
+  return yield* Retention.remove(store, kvs.flatMap(Option.toArray))
 })
 
 const purged = "an operator has purged the actor"
@@ -52,7 +56,7 @@ export const actor = Effect.fnUntraced(function*(store: Store, entity: Entity): 
   const { client, layout } = store
   const title = `${entity.entityType} "${entity.entityId}"`
   const requests = { prefix: layout.requests(entity) }
-  yield* MessageRepairs.checkNoWorkflow(entity)
+  yield* Effect.andThen(MessageRepairs.checkNoWorkflow(entity), MessageRepairs.checkNoSchedule(entity))
   let messages = 0
   let mailbox: typeof requests | undefined
   // A handler that ends meanwhile may set a timer. So the state goes only when no request is left.
@@ -121,7 +125,7 @@ const removeRequest = Effect.fnUntraced(function*(store: Store, stored: Client.K
         layout.replies(record.envelope.requestId),
         undefined
       )
-      if (exit !== undefined) changes.writes.set(AdminKeys.finished(layout, "failed", exit), undefined)
+      for (const key of exit === undefined ? [] : AdminKeys.listingsOf(layout, exit)) changes.writes.set(key, undefined)
     })
     if (isRemoved) return
   }

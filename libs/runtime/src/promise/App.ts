@@ -68,7 +68,7 @@ export interface Program {
   readonly expose?: ReadonlyArray<Exposed> | undefined
   /** Actors and workflows that are written with Effect. */
   readonly layer?: Layer.Layer<never, unknown, Services> | undefined
-  /** Gets each run that fails, pauses or is blocked, and each message that fails. It gets each at least once. */
+  /** Gets each run that fails, pauses or is blocked, and each such message. It gets each at least once. */
   readonly onTrouble?: Trouble.OnTrouble | undefined
 }
 

@@ -5,6 +5,15 @@ import type { Kind, Layout } from "@dkv/shards/storage/Layout"
 import * as Records from "@dkv/shards/storage/Records"
 import * as Format from "@dkv/workflows/journal/Format"
 
+/** The defect of a message that an operator has cancelled. 0.3.0 has no other mark. */
+export const cancelled = "an operator has cancelled the message"
+
+/** Such a message is no failure. It can be retried by its id until this retention is over. */
+export const cancelledKind: Kind = "idempotencyKeys"
+
+export const isCancelled = ({ exit }: Reply.WithExitEncoded): boolean =>
+  exit._tag === "Failure" && exit.cause.some((one) => one._tag === "Die" && Object(one.defect).message === cancelled)
+
 /** Takes the request out of its inbox, stores its replies, and lists it for retention. */
 export const write = (
   layout: Layout,
@@ -49,6 +58,7 @@ const kindOf = ({ envelope, key }: Records.Request, reply: Reply.WithExitEncoded
       : undefined
   }
   const { exit } = reply
+  if (isCancelled(reply)) return cancelledKind
   if (exit._tag === "Failure" && exit.cause.some(({ _tag }) => _tag === "Die")) return "failed"
   return key === undefined ? "replies" : "idempotencyKeys"
 }

@@ -307,6 +307,10 @@ export const idleBytesMax: number = 128 * 1024 * 1024
 /** A blocked message is tried again after its age, but at least so often. A new owner tries it at once. */
 export const blockedMillisMax = 60_000
 
+/** A blocked inbox is reported after the first time. While another runner could handle its message, it is reported after the second. */
+export const blockedReportMillis = 4000
+export const rolloutMillis = 3_600_000
+
 /** A handler that has run this long is logged and listed. */
 export const slowMillis = 10_000
 
@@ -343,6 +347,10 @@ export const restMillis = 20
 
 /** The count of the runners that have died with a message is kept this long. */
 export const markMillis: number = 24 * 3_600_000
+
+/** When so many messages of one handler, or runs of one workflow, have ended the process alone within this time, its other suspects pause too. */
+export const convictionsMax = 3
+export const convictionMillis = 3_600_000
 
 /** An application's own store may take this share of its disk, and at least so much. The rest is for backups and a second copy. */
 export const diskShare: number = 1 / 3
@@ -478,6 +486,9 @@ export const searchedEntriesMax = 1000
 
 /** The purge of an actor gives up if new messages have arrived during so many rounds. */
 export const purgeRoundsMax = 5
+
+/** The cancel of a repeating timer gives up if so many ticks have finished before it could end them. */
+export const cancelRoundsMax = 20
 
 /** In a simulation, the processes have this much virtual time to start, and a run to settle after its faults. Then the seed fails. */
 export const simulatedSettleMillis = 120_000

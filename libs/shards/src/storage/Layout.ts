@@ -270,6 +270,11 @@ export class Layout {
     return `${this.prefix}suspect/${idPart(requestId)}`
   }
 
+  /** The messages of one handler, or the runs of one workflow, that have ended their processes. */
+  convictions(handler: string): string {
+    return `${this.prefix}suspect/${part(handler)}/`
+  }
+
   notices(kind: NoticeKind): string {
     return `${this.prefix}notice/${kind}/`
   }

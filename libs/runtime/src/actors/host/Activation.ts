@@ -17,6 +17,8 @@ import type { Sender } from "@dkv/shards/delivery/outbox/Sender"
 import type { Commits, Failure } from "@dkv/shards/storage/Commits"
 import type { Address } from "@dkv/shards/storage/Layout"
 import * as Warnings from "@dkv/shards/base/Warnings"
+import * as FinalReplies from "../../retention/FinalReplies.ts"
+import * as BlockedInboxes from "./BlockedInboxes.ts"
 import * as Defects from "./Defects.ts"
 import * as PausedInboxes from "./PausedInboxes.ts"
 import type { GroupCommit, Verdict } from "@dkv/shards/storage/GroupCommit"
@@ -38,6 +40,7 @@ export interface Shared {
   readonly suspects: PoisonMessages<Activation>
   readonly mailboxes: Mailboxes
   readonly behaviours: ReadonlyMap<string, Behaviour>
+  readonly shardsPerGroup: number
   readonly now: () => number
   /** The fiber ends with the runner. */
   readonly fork: <A>(effect: Effect.Effect<A>) => Fiber.Fiber<A>
@@ -158,7 +161,7 @@ export class Activation implements Owner {
   cancel(job: Job): void {
     const { jobs, running } = this
     if (job === jobs.head) {
-      job.verdict = { defect: new Error("an operator has cancelled the message"), isCancelled: true }
+      job.verdict = { defect: new Error(FinalReplies.cancelled), isCancelled: true }
       if (running?.job === job) this.interrupt()
       else jobs.release()
     } else if (running?.job === job && running.state === "running") {
@@ -274,13 +277,12 @@ export class Activation implements Owner {
     if (!this.isBusy) this.revision = undefined
     this.shared.wake(this)
     if (job._tag === "Call") return putOff(job, `it is blocked: ${reason}`)
-    if (job.stall?.reason !== reason) job.stall = { status: "blocked", reason, since: now }
+    const since = job.stall?.status === "blocked" ? job.stall.since : now
+    if (job.stall?.reason !== reason) job.stall = { status: "blocked", reason, since }
     // A type may only be late, and then its handler runs in this process.
     if (this.instance !== undefined) job.isSuspect = false
-    this.park(
-      job,
-      Effect.sleep(Math.min(Math.max(now - job.stall.since, Limits.tickMillis), Limits.blockedMillisMax))
-    )
+    const pause = Effect.sleep(Math.min(Math.max(now - since, Limits.tickMillis), Limits.blockedMillisMax))
+    this.park(job, Effect.andThen(BlockedInboxes.report(this.shared, job, job.stall), pause))
   }
 
   private die(job: Job, cause: Cause.Cause<unknown>): void {

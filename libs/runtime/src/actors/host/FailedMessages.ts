@@ -37,7 +37,7 @@ export const add = Effect.fnUntraced(
       exit: { _tag: "Failure", cause: [{ _tag: "Die", defect: Codecs.encodeDefectWithStack(defect) }] }
     }
     const listing = FinalReplies.listingOf(layout, "failed", reply)
-    const last = repeats(message.timer)
+    const last = repeats(message.timer) && verdict?.isCancelled !== true
       ? yield* NamedTimers.noteFailure(
         sender,
         changes,

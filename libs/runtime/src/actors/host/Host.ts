@@ -29,6 +29,7 @@ import * as GroupCommit from "@dkv/shards/storage/GroupCommit"
 import { JournalSlots } from "@dkv/shards/storage/JournalSlots"
 import { YoungRuns } from "@dkv/workflows/owner/YoungRuns"
 import * as DirectStarts from "@dkv/workflows/owner/DirectStarts"
+import * as BlockedInboxes from "./BlockedInboxes.ts"
 import * as Handover from "./Handover.ts"
 import type { Behaviour } from "./Instance.ts"
 import { type Call, putOff, type Stall } from "./Job.ts"
@@ -126,6 +127,7 @@ export const make = Effect.fnUntraced(function*(
     suspects: PoisonMessages.make(sender.store, { fork, now, wake }),
     mailboxes,
     behaviours,
+    shardsPerGroup: config.shardsPerGroup,
     now,
     fork,
     wake
@@ -299,6 +301,7 @@ export const make = Effect.fnUntraced(function*(
 
   const call: Host["call"] = (call) => {
     if (call.message.name === Format.directStart && Format.isPart(call.address)) return startDirectly(call)
+    if (call.message.name === BlockedInboxes.question) return BlockedInboxes.answer(shared, call)
     const shard = shards.get(shardOf(call.address))
     const feed = shard && inbox.feedOf(shard.lock.shard)
     if (shard === undefined || feed === undefined) return putOff(call, moved)

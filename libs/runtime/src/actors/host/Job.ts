@@ -42,6 +42,8 @@ export interface Sent {
   /** Its handler does not run again. It pauses its inbox, or is listed as failed. */
   verdict?: { readonly defect: unknown; readonly isCancelled?: true } | undefined
   stall?: Stall | undefined
+  /** The hook for trouble has got that it is blocked. */
+  isReported?: true
 }
 
 /** Why a job does not end. */

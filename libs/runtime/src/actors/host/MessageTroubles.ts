@@ -14,7 +14,7 @@ export interface Stop extends Pick<Troubles.Trouble, "isDeclared" | "status"> {
   readonly error: unknown
 }
 
-/** A message that an operator has retried may stop again, so each report has a key of its own. */
+/** A message that an operator has retried may stop again, so each report has a key of its own. But each owner reports the same block. */
 export const report = (
   sender: Sender,
   changes: Changes,
@@ -22,10 +22,10 @@ export const report = (
   { error, isDeclared, name, status }: Stop
 ): void => {
   if (!sender.troubles.hasHook) return
-  const key = sender.nextId()
-  const end = status === "paused" ? "has paused its inbox" : "has failed"
+  const id = sender.nextId()
+  const end = { paused: "has paused its inbox", blocked: "blocks its inbox", failed: "has failed" }[status]
   Troubles.report(sender, changes, address, {
-    key,
+    key: status === "blocked" ? requestId : id,
     kind: "message",
     status,
     name: address.entityType,
@@ -35,6 +35,6 @@ export const report = (
     error: reasonOf(Cause.die(error)),
     stack: Stacks.of(error),
     isDeclared,
-    sinceMillis: timeOf(key)
+    sinceMillis: timeOf(id)
   })
 }

@@ -52,7 +52,10 @@ export const fire = Effect.fnUntraced(
     if (pointer?.requestId !== requestId) return false
     const deliverAt = next(timer, pointer.deliverAt, yield* Clock.currentTimeMillis)
     if (deliverAt === undefined) changes.writes.set(sender.store.layout.timerName(address, timer.name), undefined)
-    else write(sender, changes, { address, message, deliverAt }, pointer.failed)
+    else {
+      const tick = { ...message, timer: { id: requestId, ...timer } }
+      write(sender, changes, { address, message: tick, deliverAt }, pointer.failed)
+    }
     return true
   }
 )
@@ -103,10 +106,9 @@ const isSet = Effect.fnUntraced(
     for (const key of [layout.timer(request, pointer.deliverAt), layout.pending(request)]) {
       const found = yield* changes.read(client, key)
       if (Option.isNone(found)) continue
-      return isDeepStrictEqual(
-        Records.decode<Records.Request>(found).envelope.payload,
-        JSON.parse(JSON.stringify(message))
-      )
+      const stored = Records.decode<Records.Request>(found).envelope.payload as Message
+      const tick = { ...message, timer: { ...message.timer, id: stored.timer?.id } }
+      return isDeepStrictEqual(stored, JSON.parse(JSON.stringify(tick)))
     }
     return false
   }

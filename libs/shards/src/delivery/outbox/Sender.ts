@@ -1,4 +1,5 @@
 /** Writes messages for actors. */
+import type { Effect } from "effect"
 import type { Snowflake } from "effect/cluster"
 import { type Message, tag, type Trace } from "../../storage/encoding/Message.ts"
 import * as Limits from "../../base/Limits.ts"
@@ -17,13 +18,17 @@ export interface Outgoing {
   readonly deliverAt?: number | undefined
 }
 
+export type Ask = (
+  request: Pick<Outgoing, "address" | "message"> & { readonly trace: undefined; readonly deadline: number }
+) => Effect.Effect<object>
+
 export interface Sender {
   readonly store: Store
   readonly session: Session
   readonly owners: ShardOwners
   readonly reserve: Reserve
-  /** Whether the program has a hook for `Troubles.ts`, and the reports so far. Mutable. */
-  readonly troubles: { hasHook: boolean; count: number }
+  /** Whether the program has a hook for `Troubles.ts`, the reports so far, and how to call other runners before one. Mutable. */
+  readonly troubles: { hasHook: boolean; count: number; ask?: Ask }
   readonly nextId: () => string
   /** Adds a message to a commit. Throws if it is too large. */
   readonly write: (

@@ -14,7 +14,7 @@ export interface Trouble {
   /** It is the same in each repeat of this report. Use it as the idempotency key of a ticket. */
   readonly key: string
   readonly kind: "run" | "message" | "backup"
-  /** A message is never `blocked`. One that is `paused` holds the inbox of its actor. */
+  /** A message that is `paused` or `blocked` holds the inbox of its actor. */
   readonly status: "failed" | "paused" | "blocked"
   /** That of the workflow, or of the actor. For a backup, the kind of its finding. */
   readonly name: string

@@ -47,6 +47,8 @@ export interface Attempt {
 /** Of a timer with a name. It repeats if it has an interval or a cron expression. */
 export interface Timer {
   readonly name: string
+  /** From its second tick on: the id of the first. Each tick is another message, and an operator names them all by this id. */
+  readonly id?: string | undefined
   readonly everyMillis?: number
   readonly cron?: readonly [expression: string, timeZone: string]
 }
