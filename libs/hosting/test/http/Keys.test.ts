@@ -1,5 +1,6 @@
 /** The idempotency keys of callers over HTTP, beside those of server code and those of 0.3.0. */
 import { Actors } from "@dkv/runtime"
+import * as SharedSettings from "@dkv/shards/storage/SharedSettings"
 import { Effect, Layer, Option } from "effect"
 import { EntityId, Snowflake } from "effect/cluster"
 import { expect, it } from "vitest"
@@ -35,6 +36,15 @@ const start = async (authorize: Authorize | "public") => {
       )
     )
   }
+  /** Writes the settings as 0.4.0 has them now, and as the takeover from it does after `meanwhile`. */
+  const upgradeFrom5 = async (meanwhile: () => Promise<void>) => {
+    const { client, layout } = parts.store
+    const settings = () => Effect.runPromise(Effect.map(client.get(layout.settings), Option.getOrThrow))
+    const put = (value: object) => Effect.runPromise(client.put(layout.settings, JSON.stringify(value)))
+    await put({ ...Option.getOrThrow(SharedSettings.decode(await settings())), layout: 5 })
+    await meanwhile()
+    await put(SharedSettings.raised(await settings()))
+  }
   const notes = async () => {
     await app.skip("1 second")
     return await Array.fromAsync(app.read(Order, "one", Notes, { follow: false }), ({ value }) => value)
@@ -58,7 +68,7 @@ const start = async (authorize: Authorize | "public") => {
         deliverAt: Number(Snowflake.timestamp(Snowflake.Snowflake(parts.sender.nextId()))) + delayMillis
       })
     }))
-  return { app, notes, post, sendOlder, upgrade, useKey }
+  return { app, notes, post, sendOlder, upgrade, upgradeFrom5, useKey }
 }
 
 const withEvent = { payload: { id: "one", items: 9 }, value: "cup" }
@@ -73,6 +83,15 @@ it.each(guards)("a caller does not share its keys with server code: %s", async (
     expect(await post("start/Order?event=Item", withEvent)).toBe(202)
   }
   expect(await notes()).toEqual(["emitted", "carried", "tea", "cup"])
+})
+
+it("a key that server code of 0.4.0 has used refuses no caller, during the upgrade or after it", async () => {
+  const { post, upgradeFrom5, useKey } = await start("public")
+  await upgradeFrom5(async () => {
+    await useKey("k")
+    expect(await post("call/Cart/one/add", 1)).toBe(1)
+  })
+  expect(await post("emit/Order/one/Item", "tea")).toBe(202)
 })
 
 it.each(["before", "after"])("a message of 0.3.0 that arrives %s its repeat runs once", async (order) => {

@@ -48,10 +48,7 @@ const placesOf = Effect.fnUntraced(
   }
 )
 
-/**
- * The takeover from 0.3.0 is the last write of the settings, so all that is older is of that release. A member that has the takeover
- * also has all these keys. So the leader is asked only before the takeover.
- */
+/** A member that has the takeover from 0.3.0 also has all keys of that release. So the leader is asked only before the takeover. */
 const isOlder = Effect.fnUntraced(
   function*(
     store: Store,
@@ -59,10 +56,8 @@ const isOlder = Effect.fnUntraced(
     consistency?: "stale"
   ): Effect.fn.Return<boolean, ClientError> {
     const { kvs } = yield* store.client.getMany([store.layout.settings, ...places], { consistency })
-    const settings = kvs[0]!
-    const isTakenOver = SharedSettings.layoutIn(settings) > SharedSettings.oldestLiveLayout
-    if (!isTakenOver && consistency === "stale") return yield* isOlder(store, places)
-    const takeover = isTakenOver ? Option.getOrUndefined(settings)?.modRevision ?? 0 : Infinity
+    const takeover = SharedSettings.layout5Since(kvs[0]!)
+    if (takeover === Infinity && consistency === "stale") return yield* isOlder(store, places)
     return kvs.slice(1).some(Option.exists(({ modRevision }) => modRevision < takeover))
   }
 )

@@ -122,7 +122,7 @@ const report = (
   const error = Lateness.reasonOf(progress, now)!
   Troubles.report(sender, changes, address, {
     key: sender.nextId(),
-    kind: "schedule" as Troubles.Trouble["kind"],
+    kind: "schedule",
     status: "blocked",
     name: progress.name,
     id: progress.last?.key ?? "",

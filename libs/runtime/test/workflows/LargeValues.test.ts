@@ -89,4 +89,7 @@ test("it is refused while the runners have an older layout", ({ commit, parts, s
     yield* store.client.put(layout.settings, JSON.stringify({ layout: 1, shardsPerGroup: 1, secret: "" }))
     expect(String(yield* Effect.flip(commit()))).toContain("finish their upgrade first")
     expect(yield* parts).toBe(0)
+    yield* store.client.put(layout.settings, JSON.stringify({ layout: 5, shardsPerGroup: 1, secret: "" }))
+    yield* commit()
+    expect(yield* parts).toBeGreaterThan(0)
   }))

@@ -97,7 +97,9 @@ const write = Effect.fnUntraced(function*(
     }
   })
   if (!begun.succeeded) return yield* Effect.die("a transaction without conditions has failed")
-  if (SharedSettings.layoutIn(begun.results.settings) < SharedSettings.knownLayout) return yield* olderRunners(bytes)
+  if (SharedSettings.layoutIn(begun.results.settings) < SharedSettings.oldestLiveLayout) {
+    return yield* olderRunners(bytes)
+  }
   const pin = { key, revision: begun.revision }
   const count = Math.ceil(bytes / Limits.partBytes)
   if (begun.results.count === count) return { pin, revision: begun.revision }

@@ -36,9 +36,9 @@ export const planted: ReadonlyArray<Bug> = [
   {
     name: "let a body send a request",
     breaks: "exact",
-    file: `${workflows}/turns/Globals.ts`,
-    find: "refusesFetch(fetch) === true",
-    replace: "refusesFetch(fetch) === undefined"
+    file: `${workflows}/turns/Requests.ts`,
+    find: `!isRefused(notify, "calls fetch", fetch)`,
+    replace: "true"
   },
   {
     name: "let a body wait for a foreign promise",

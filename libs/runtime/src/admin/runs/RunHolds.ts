@@ -4,7 +4,7 @@ import { Clock, Effect, Option } from "effect"
 import * as Holds from "@dkv/shards/placement/Holds"
 import { workflowTypes } from "@dkv/shards/storage/Layout"
 import * as Records from "@dkv/shards/storage/Records"
-import { knownLayout } from "@dkv/shards/storage/SharedSettings"
+import { oldestLiveLayout } from "@dkv/shards/storage/SharedSettings"
 import { withRank } from "@dkv/shards/storage/space/Overdraft"
 import { ranks } from "@dkv/shards/storage/space/Thresholds"
 import type { Store } from "@dkv/shards/storage/Store"
@@ -24,7 +24,7 @@ export const list = (store: Store): Effect.Effect<Array<Hold>, ClientError> =>
 /** Holds the runs of a workflow. Without a name, it holds all runs and timers. Returns all holds. */
 export const hold = Effect.fnUntraced(
   function*(store: Store, name: string | undefined): Effect.fn.Return<Array<Hold>, Failure> {
-    if ((yield* settings(store)).layout < knownLayout) {
+    if ((yield* settings(store)).layout < oldestLiveLayout) {
       return yield* AdminError.of(
         "Refused",
         "the runners have an older dkv, and would ignore a hold: upgrade them first"

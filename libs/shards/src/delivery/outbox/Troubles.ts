@@ -13,10 +13,10 @@ export const type = "dkv/Trouble"
 export interface Trouble {
   /** It is the same in each repeat of this report. Use it as the idempotency key of a ticket. */
   readonly key: string
-  readonly kind: "run" | "message" | "backup"
+  readonly kind: "run" | "message" | "schedule" | "backup"
   /** A message that is `paused` or `blocked` holds the inbox of its actor. */
   readonly status: "failed" | "paused" | "blocked"
-  /** That of the workflow, or of the actor. For a backup, the kind of its finding. */
+  /** That of the workflow, the actor or the schedule. For a backup, the kind of its finding. */
   readonly name: string
   /** The key of the run, the id of the actor, or the URL of the backup. */
   readonly id: string
