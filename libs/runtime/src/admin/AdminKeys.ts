@@ -1,6 +1,6 @@
 /** The key ranges that only an operator reads, and the way back from a key to its names. Both are derived from `Layout`. */
 import { type Reply, Snowflake } from "effect/cluster"
-import { type Entity, type Layout, part, workflowTypes } from "@dkv/shards/storage/Layout"
+import { type Entity, type Layout, part } from "@dkv/shards/storage/Layout"
 import { cancelledKind, listingOf } from "../retention/FinalReplies.ts"
 
 /** All actors, those of a type, or one. An id counts only with its type. */
@@ -12,10 +12,6 @@ export interface Filter {
 /** How the keys of these actors begin within an inbox, or within the requests. */
 export const startOf = ({ entityId, entityType }: Filter): string =>
   entityType === undefined ? "" : `${part(entityType)}/${entityId === undefined ? "" : `${part(entityId)}/`}`
-
-/** The same for the workflows with a name, or for all. */
-export const startOfWorkflows = (name: string | undefined): string =>
-  name === undefined ? part(workflowTypes) : startOf({ entityType: workflowTypes + name })
 
 export const requests = (layout: Layout): string => layout.requestsOfType("").slice(0, -1)
 

@@ -388,10 +388,6 @@ export const idleRunPerStepMillis = 5
 /** A plain timer up to this time keeps its run in memory. A longer one does not. A trial that hangs is reported after this time. */
 export const briefMillis = 60_000
 
-/** A trial makes up the results of so many added steps, and is repeated so often with other results. Then the run is blocked. */
-export const addedStepsMax = 1000
-export const trialsMax = 8
-
 /** The defaults of `Workflows.step`: the time of an attempt, the time of all attempts, and the longest pause between two. A sent message has the last two. */
 export const stepMillis: number = 10 * 60_000
 export const stepRetryMillis: number = 24 * 3_600_000
@@ -409,9 +405,6 @@ export const noBackupLookMillis = 600_000
 
 /** A run that stops looks at so many of the runs that wait for it, to find out whether its child is among them. */
 export const ancestorsMax = 1000
-
-/** A trial after a failure checks at most so many losers of races. */
-export const raceLosersMax = 16
 
 /** A run that stops may still read so many states. */
 export const lateReadsMax = 16

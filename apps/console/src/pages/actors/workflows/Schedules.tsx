@@ -102,7 +102,7 @@ const Actions = ({ prefix, schedule: { name, pausedMillis, waiting } }: Props): 
           label="From"
           name="from"
           example="2030-01-01T00:00+01:00"
-          hint="A day alone is its midnight in the zone of the schedule."
+          hint="Without an offset, it is in the zone of the schedule."
         />
         <Field label="Until" name="until" example="now" hint="This time is left out." isOptional />
         <Choice
