@@ -7,9 +7,9 @@ import * as Continuation from "./backup/Continuation.ts"
 import type { Client } from "@dkv/client"
 import { Kv } from "@dkv/kv"
 import { Loopback } from "@dkv/protocol"
-import { ClusterLevel, RaftNode } from "@dkv/raft"
+import { RaftNode } from "@dkv/raft"
 import { Metrics } from "@dkv/telemetry"
-import { Control, MemoryNetwork, PeerPort } from "@dkv/transport"
+import { Control, MemoryNetwork } from "@dkv/transport"
 import { Deferred, Effect, Layer, Option } from "effect"
 import * as ControlHandlers from "./run/ControlHandlers.ts"
 import * as Bootstrap from "./membership/Bootstrap.ts"
@@ -59,10 +59,6 @@ export const layer = <E, R>(
     const self = yield* MemberIdentity.make({ ...full, hasPlainPeers: parts.hasPlainPeers })
     yield* FormerCluster.check(self)
     yield* Successor.check(self)
-    // Raft gives the port the level of the cluster. A member without one may yet join members of the last release.
-    if (Option.isNone(self.record().clusterId)) {
-      yield* (yield* PeerPort.PeerPort).setLevel?.(ClusterLevel.previous) ?? Effect.void
-    }
     yield* MemberMetrics.publish(self, full.version)
     const { clientPort, during } = yield* StartupPort.open(full, parts)
     yield* ControlHandlers.serve(self)

@@ -249,10 +249,10 @@ describe("versions", () => {
 
   it.effect("once the cluster has reached a level, a member that does not know it is refused, both ways", () =>
     quiet(Effect.gen(function*() {
-      const oldest = { host: "127.0.0.1", port: 0, versions: { min: 1, max: 4 } }
+      const oldest = { host: "127.0.0.1", port: 0, versions: { min: 1, max: 5 } }
       const older = Context.get(yield* Layer.build(PeerPortTcp.layer(oldest)), PeerPort.PeerPort)
       const newer = Context.get(
-        yield* Layer.build(PeerPortTcp.layer({ host: "127.0.0.1", port: 0 })),
+        yield* Layer.build(PeerPortTcp.layer({ host: "127.0.0.1", port: 0, versions: { min: 5, max: 6 } })),
         PeerPort.PeerPort
       )
       const dial = (from: typeof older, to: typeof older) =>
@@ -262,7 +262,7 @@ describe("versions", () => {
         )
       // The ports do not serve yet. Their refusal `NotReady` comes only after the versions were accepted.
       assert.deepStrictEqual([yield* dial(older, newer), yield* dial(newer, older)], ["NotReady", "NotReady"])
-      yield* newer.setLevel!(5)
+      yield* newer.setLevel!(6)
       assert.deepStrictEqual([yield* dial(older, newer), yield* dial(newer, older)], ["VersionTooOld", "VersionTooNew"])
     })))
 
@@ -283,15 +283,15 @@ describe("versions", () => {
     Effect.gen(function*() {
       const { toThem, toUs } = yield* refusals({ min: 6, max: 7 })
       assert.deepStrictEqual([toThem.reason, toThem.refusal], ["Refused", "VersionTooNew"])
-      assert.match(toThem.message, /supports protocol versions 4 to 5, the peer only 6 to 7: upgrade this member/)
+      assert.match(toThem.message, /supports protocol versions 5, the peer only 6 to 7: upgrade this member/)
       assert.deepStrictEqual([toUs.reason, toUs.refusal], ["Refused", "VersionTooOld"])
-      assert.match(toUs.message, /supports protocol versions 6 to 7, the peer only 4 to 5: upgrade the peer/)
+      assert.match(toUs.message, /supports protocol versions 6 to 7, the peer only 5: upgrade the peer/)
     }))
 
   it.effect("a member from before the last release is refused at every level, and both sides learn to stop all first", () =>
     Effect.gen(function*() {
-      const { toThem, toUs } = yield* refusals({ min: 1, max: 3 })
-      for (const { message } of [toThem, toUs]) assert.match(message, /1 to 3: .* from 0\.3\.0 only\. Stop all members/)
+      const { toThem, toUs } = yield* refusals({ min: 3, max: 4 })
+      for (const { message } of [toThem, toUs]) assert.match(message, /3 to 4: .* from 0\.4\.0 only\. Stop all members/)
     }))
 })
 

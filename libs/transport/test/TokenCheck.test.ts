@@ -8,11 +8,10 @@ import { PeerPortTcp } from "../src/node.ts"
 const { unknownId } = Handshake
 const hello = { kind: "raft", clusterId: unknownId, from: unknownId, to: unknownId } as const
 
-const member = Effect.fnUntraced(function*(options: Partial<PeerPortTcp.Options>, level?: number) {
+const member = Effect.fnUntraced(function*(options: Partial<PeerPortTcp.Options>) {
   const layer = PeerPortTcp.layer({ host: "127.0.0.1", port: 0, ...options })
   const port = Context.get(yield* Layer.build(Layer.provide(layer, Logger.layer([]))), PeerPort.PeerPort)
   yield* port.accept(["raft"], { admit: () => undefined, run: () => Effect.never })
-  if (level !== undefined) yield* port.setLevel!(level)
   return port
 })
 
@@ -27,22 +26,16 @@ const outcome = (from: Port, to: Port): Effect.Effect<string> =>
 it.live("members of one user admit each other, and neither admit nor trust those of another", () =>
   Effect.gen(function*() {
     const token = UserToken.random()
-    const own = yield* member({ token }, 5)
-    assert.strictEqual(yield* outcome(yield* member({ token }, 5), own), "admitted")
-    for (const other of [yield* member({ token: UserToken.random() }, 5), yield* member({}, 5)]) {
+    const own = yield* member({ token })
+    assert.strictEqual(yield* outcome(yield* member({ token }), own), "admitted")
+    for (const other of [yield* member({ token: UserToken.random() }), yield* member({})]) {
       assert.strictEqual(yield* outcome(other, own), "NoToken")
       assert.strictEqual(yield* outcome(own, other), "NoToken")
     }
   }).pipe(Effect.scoped))
 
-it.live("a member of level 4 needs no token, but only while the cluster is known to have that level", () =>
+it.live("a member from before the tokens is refused", () =>
   Effect.gen(function*() {
     const older = yield* member({ versions: { min: 4, max: 4 } })
-    const own = yield* member({ token: UserToken.random() })
-    assert.strictEqual(yield* outcome(older, own), "NotReady")
-    yield* own.setLevel!(4)
-    assert.strictEqual(yield* outcome(older, own), "admitted")
-    assert.strictEqual(yield* outcome(own, older), "admitted")
-    yield* own.setLevel!(5)
-    assert.strictEqual(yield* outcome(older, own), "VersionTooOld")
+    assert.strictEqual(yield* outcome(older, yield* member({ token: UserToken.random() })), "VersionTooOld")
   }).pipe(Effect.scoped))

@@ -23,7 +23,7 @@ export const lowest = 1
 export const known = 5
 
 /** The level of the last release. Its members can run beside those of this program, and older ones cannot. */
-export const previous = 4
+export const previous = 5
 
 /** The lowest level with reserved places. */
 export const ofReservations = 3

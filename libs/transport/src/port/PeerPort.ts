@@ -77,10 +77,6 @@ export const make = Effect.fnUntraced(function*(
   let versions = options.versions ?? Handshake.versions
   const log = yield* LogLimit.make
   const tokens = options.token && new TokenCheck.TokenCheck(options.token, options.addresses[0] ?? "")
-  /** Until then, the cluster may have a level at which each peer needs the token. */
-  let isLevelKnown = false
-  /** Ends the connections that were admitted without the token. */
-  const tokenNeeded = Deferred.makeUnsafe<void>()
   const acceptors = new Map<Kind, Acceptor>()
   const listeners = new Set<(hello: Hello) => void>()
   const unidentified = new Set<Deferred.Deferred<never, ConnectionError>>()
@@ -106,8 +102,7 @@ export const make = Effect.fnUntraced(function*(
       return undefined
     }
     const version = Handshake.chooseVersion(versions, hello.versions)
-    const lacksToken = tokens?.isDemanded === true && hello.versions.max < TokenCheck.level
-    const ofToken = lacksToken ? isLevelKnown ? undefined : notReady : tokens && (yield* tokens.refusalOf(hello))
+    const ofToken = tokens && (yield* tokens.refusalOf(hello))
     if (typeof version === "number" && ofToken === undefined) { for (const listener of listeners) listener(hello) }
     const acceptor = acceptors.get(hello.kind)
     const refused = typeof version !== "number"
@@ -119,7 +114,7 @@ export const make = Effect.fnUntraced(function*(
     }
     const message = tokens === undefined ? "" : yield* tokens.answerTo(hello)
     yield* Handshake.sendAnswer(connection, { code: 0, versions, version, message })
-    return { acceptor, connection, hello, lacksToken }
+    return { acceptor, connection, hello }
   })
 
   const onConnection = Effect.fnUntraced(function*(socket: Socket.Socket) {
@@ -142,9 +137,8 @@ export const make = Effect.fnUntraced(function*(
       Effect.orElseSucceed(() => undefined)
     )
     if (welcomed === undefined) return
-    const { acceptor, connection, hello, lacksToken } = welcomed
-    const run = acceptor.run(hello, connection)
-    yield* (lacksToken ? Effect.raceFirst(run, Deferred.await(tokenNeeded)) : run).pipe(
+    const { acceptor, connection, hello } = welcomed
+    yield* acceptor.run(hello, connection).pipe(
       Effect.catch((error) =>
         error.reason === "Closed"
           ? Effect.void
@@ -229,8 +223,6 @@ export const make = Effect.fnUntraced(function*(
       ),
     setLevel: (level) =>
       Effect.sync(() => {
-        isLevelKnown = true
-        if (level >= TokenCheck.level) Deferred.doneUnsafe(tokenNeeded, Exit.void)
         if (level > versions.min) versions = { min: level, max: Math.max(level, versions.max) }
       }),
     accept: (kinds, acceptor) =>

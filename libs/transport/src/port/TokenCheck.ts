@@ -3,14 +3,10 @@
  *
  * 1. A port that demands the token refuses a hello without a proof, and sends its challenge. The sender dials again with the proof.
  * 2. The hello of such a member has a challenge too. The answer proves that no other user has taken the port of its peer.
- *
- * Members before level 5 know none of this. They are admitted until the cluster has that level.
  */
 import { Effect, Result } from "effect"
 import { Hex } from "effect/encoding"
 import type { Answer, Hello, Refused } from "../wire/Handshake.ts"
-
-export const level = 5
 
 export interface Token {
   /** A member that demands no token still proves it to those that do. */
@@ -41,13 +37,8 @@ export class TokenCheck {
     this.challenge = token.newChallenge()
   }
 
-  get isDemanded(): boolean {
-    return this.token.isDemanded
-  }
-
-  /** For the hello of a peer that knows tokens. */
   refusalOf({ proof }: Hello): Effect.Effect<Refused | undefined> {
-    return !this.isDemanded ? Effect.undefined : Effect.map(
+    return !this.token.isDemanded ? Effect.undefined : Effect.map(
       this.matches(proof, "peer", this.port, this.challenge),
       (isRight) => isRight ? undefined : { reason: "NoToken", message: Hex.encode(this.challenge) }
     )
@@ -65,7 +56,7 @@ export class TokenCheck {
     return Effect.gen({ self: this }, function*() {
       const theirs = this.challenges.get(address)
       const proof = theirs && (yield* this.token.prove("peer", portOf(address), theirs))
-      return proof === undefined && !this.isDemanded ? {} : { challenge: this.token.newChallenge(), proof }
+      return proof === undefined && !this.token.isDemanded ? {} : { challenge: this.token.newChallenge(), proof }
     })
   }
 
@@ -77,7 +68,7 @@ export class TokenCheck {
 
   /** Whether this member may use a connection that the other side has accepted. */
   trusts(address: string, { challenge }: Pick<Hello, "challenge">, answer: Answer): Effect.Effect<boolean> {
-    return !this.isDemanded || answer.version < level
+    return !this.token.isDemanded
       ? Effect.succeed(true)
       : this.matches(bytesOf(answer.message), "answer", portOf(address), challenge!)
   }

@@ -202,7 +202,7 @@ export const explanationOf = (answer: Answer): string =>
 
 const isTooOldToMix = ({ max }: Versions): boolean => max < versions.min
 
-const stopFirst = "a rolling upgrade is supported from 0.3.0 only. Stop all members, upgrade them, and start them again"
+const stopFirst = "a rolling upgrade is supported from 0.4.0 only. Stop all members, upgrade them, and start them again"
 
 /** The accepting side: reads the hello. Fails with `Protocol` if the first frame is not a hello. */
 export const receiveHello = Effect.fnUntraced(function*(
