@@ -200,7 +200,7 @@ const withErrands: typeof run = Effect.fnUntraced(function*(seed, trace) {
       setup: owners.start,
       load: () => {
         if (++count % 5 === 0) return bookings.step(`booking${count}`)
-        // The older release has neither of them.
+        // Older runners load neither of them.
         if (!hasOlderRunner && count % 11 === 0) return dossiers.step(`dossier${count}`)
         if (!hasOlderRunner && count % 7 === 0) return mishaps.step(`mishap${count}`)
         return hasLateCommits && count % 3 === 0 ? errands.stroll(`stroll${count}`) : errands.step(`errand${count}`)

@@ -22,7 +22,7 @@ export class SeriesCaller {
     this.app = app
     this.operator = operator
     this.recorder = recorder
-    this.code = SeriesCode.make({ recorder, isAlive: () => true, isOlder: false })
+    this.code = SeriesCode.make({ recorder, isAlive: () => true })
   }
 
   schedule(): void {

@@ -34,7 +34,7 @@ const EffectSender = Workflow.make("EffectSender", { payload: fields, idempotenc
 
 export type Code = ReturnType<typeof make>
 
-export const make = ({ isAlive, isOlder, recorder }: Pick<Host, "isAlive" | "isOlder" | "recorder">) => {
+export const make = ({ isAlive, recorder }: Pick<Host, "isAlive" | "recorder">) => {
   const historyOf = (key: string): SeriesHistory =>
     recorder.chronicle.series.find(({ series }) => Series.keyOf(series) === key)!
   const requestsOf = ({ id, key }: Payload): Array<Series.Request> => {
@@ -116,7 +116,7 @@ export const make = ({ isAlive, isOlder, recorder }: Pick<Host, "isAlive" | "isO
     const event = series.style === "async" ? Message : EffectMessage as never
     if (kind === "emit") return sender.emit(flow, key, event, `event ${id}`)
     if (kind === "execute") {
-      return sender.execute!(flow, { key, id, round: 0 }, isOlder ? undefined : { ifExists: "keep" })
+      return sender.execute!(flow, { key, id, round: 0 }, { ifExists: "keep" })
     }
     return sender.start(
       flow,
@@ -154,7 +154,7 @@ export const make = ({ isAlive, isOlder, recorder }: Pick<Host, "isAlive" | "isO
     const flow = effectFlows[historyOf(key).series.isBrief ? 1 : 0]
     const payload = { key, id, round: 0 }
     const value = `event ${id}`
-    if (kind === "execute") return isOlder ? flow.execute(payload) : Workflows.join(flow, payload)
+    if (kind === "execute") return Workflows.join(flow, payload)
     if (kind === "start") {
       return Workflows.start(flow, payload, { ifExists, ...hasEvent && { event: EffectMessage, value } }).pipe(
         Effect.orDie
