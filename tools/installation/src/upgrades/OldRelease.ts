@@ -50,8 +50,6 @@ export const install = async (
   await Project.install(options, "--ignore-scripts")
   mkdirSync(join(folder, "node_modules", "@dkv"))
   for (const path of manifests) symlinkSync(join(folder, path), join(folder, "node_modules", "@dkv", basename(path)))
-  // The programs of the tests import the library `actors` of a release by today's name.
-  symlinkSync(join(folder, "libs", "actors"), join(folder, "node_modules", "@dkv", "hosting"))
   return { folder, dkv: await bundle(folder, "node"), dkvctl: await bundle(folder, "ctl") }
 }
 

@@ -60,7 +60,7 @@ export const make = (scenarios: Scenarios, more: More = {}): Opening.Checks => {
 }
 
 /** Each run has its streams and its labels, and each label finds it. */
-const expectReports = async (scenarios: Scenarios, app: Application): Promise<void> => {
+export const expectReports = async (scenarios: Scenarios, app: Application): Promise<void> => {
   for (const [id, scenario] of Object.entries(scenarios)) {
     const { labels, streams } = scenario
     if (streams !== undefined) expect(Reports.describe(await Reports.streamsOf(app, id, scenario)), id).toBe(streams)

@@ -71,6 +71,8 @@ export const Printing = DurableQueue.make({
 
 const layerClient = Layer.effect(Client.Client, Actors.Actors.useSync(({ store }) => store.client))
 
+export const layerQueues = Layer.provide(DkvPersistedQueue.layer({ prefix: "jobs/" }), layerClient)
+
 /** With a tracer, the head of a run has its span. */
 const layerTracer = Layer.succeed(Tracer.Tracer, Tracer.make({ span: (options) => new Tracer.NativeSpan(options) }))
 
@@ -83,11 +85,11 @@ export const layer = (scenarios: Readonly<Record<string, Scenario>>, deploy: Dep
   const worker = Layer.effectDiscard(Effect.forkScoped(printer.whenOpen(DurableQueue.makeWorker(Printing, print))))
   return Layer.provide(Layer.mergeAll(limited.toLayer(body), Patient.toLayer(body), worker), [
     layerTracer,
-    Layer.provide(DkvPersistedQueue.layer({ prefix: "jobs/" }), layerClient)
+    layerQueues
   ])
 }
 
-const toolsOf = (id: string, round: number, deploy: Deploy, log: Array<Work>): EffectTools => {
+export const toolsOf = (id: string, round: number, deploy: Deploy, log: Array<Work>): EffectTools => {
   const note = (name: string, attempt: Workflows.Attempt, rest: InBody<unknown> = Effect.void): InBody<string> =>
     Effect.sync(() => log.push({ run: id, name, ...attempt })).pipe(
       Effect.andThen(rest),

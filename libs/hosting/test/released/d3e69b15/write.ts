@@ -3,39 +3,17 @@
  *
  * The runs of `scenarios/Lines.ts` must begin within a second. So the program may fail on a busy machine.
  */
-import { Client } from "@dkv/client"
-import type { Application } from "@dkv/hosting/promise"
-import { Effect, Record, Stream } from "effect"
-import assert from "node:assert"
 import * as Deploys from "../ae2da538/Deploys.ts"
-import * as Scripts from "../serve/Scripts.ts"
 import { Writer } from "../serve/Writer.ts"
 import { fixture } from "./Application.ts"
+import { checkLines } from "./Lines.ts"
 import { scenarios } from "./scenarios/index.ts"
 import { sendRequests } from "./Till.ts"
 
-/** Fails unless the crash has left the young runs as their scenarios say. */
-const checkLines = async (app: Application, endpoints: string): Promise<void> => {
-  const all = await Client.Client.use((client) => Stream.runCollect(client.stream({ prefix: "actors/" }))).pipe(
-    Effect.provide(Client.layer({ endpoints: [endpoints] })),
-    Effect.runPromise
-  )
-  const keys = all.map(({ key }) => Client.keyText(key))
-  const lines = all.filter((_, at) => keys[at]!.startsWith("actors/journal/")).map(({ value }) => Client.text(value))
-  const young = Record.filter(scenarios, ({ lines }) => lines !== undefined)
-  const found = await Scripts.forAll(young, async (key, scenario) => {
-    const { id } = (await Scripts.show(app, key, scenario))!
-    const own = keys.filter((one) => one.includes(id))
-    if (!lines.some((line) => line.includes(id)) || own.some((one) => /\/(?:journal|activity)\//.test(one))) {
-      return "keys"
-    }
-    const inbox = all.filter((_, at) => keys[at]!.includes("/inbox/") && keys[at]!.includes(id))
-    return inbox.some(({ value }) => JSON.parse(Client.text(value)).envelope.tag === "run") ? "started" : "direct"
-  })
-  assert.deepStrictEqual(found, Record.map(young, ({ lines }) => lines))
-}
-
 const writer = await Writer.make(fixture, process.argv[2]!)
-await Deploys.write(writer, { inDeploy2: sendRequests, inOutage: checkLines })
+await Deploys.write(writer, {
+  inDeploy2: sendRequests,
+  inOutage: (app, endpoints) => checkLines(scenarios, app, endpoints)
+})
 await writer.addContinuation()
 process.exit(0)

@@ -134,10 +134,12 @@ const expectAnswers = async (app: Application, scenarios: Scenarios): Promise<vo
   for (const [id, scenario] of Object.entries(scenarios)) {
     const { body, outcome } = scenario
     if (body === undefined || !/^(?:completed|failed)/.test(outcome)) continue
-    const answer = await app.execute(Scripts.definitionOf(Scripts.workflowOf(scenario)), { id }).then(
+    const definition = Scripts.definitionOf(Scripts.workflowOf(scenario))
+    const answer = await app.execute(definition, { id }, { ifExists: "keep" }).then(
       (result) => `completed: ${JSON.stringify(result ?? null)}`,
       (error) => error instanceof Failure ? `failed: ${Progress.describeError(error)}` : "another error"
     )
-    expect(answer, id).toBe(/^(?:completed|failed: Failure)/.test(outcome) ? outcome : "another error")
+    const wanted = scenario.answer === undefined ? outcome : `completed: ${JSON.stringify(scenario.answer)}`
+    expect(answer, id).toBe(/^(?:completed|failed: Failure)/.test(outcome) ? wanted : "another error")
   }
 }

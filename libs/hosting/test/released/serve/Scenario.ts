@@ -36,6 +36,8 @@ export interface StepOptions extends Pick<Workflows.StepOptions<never, never, ne
   readonly stalls?: "work" | "undo"
   /** Runs in each attempt, after the attempt is logged. */
   readonly also?: (attempt: number) => unknown
+  /** Gives the result, in place of the name with the deploy. */
+  readonly returns?: () => unknown
 }
 
 /** What a body works with. */
@@ -75,6 +77,8 @@ export interface Scenario {
   readonly work: string
   /** Its status then, with its result or error. */
   readonly outcome: string
+  /** The result that a caller gets, if it is too large for `outcome`. */
+  readonly answer?: string
   /** For a run that has not ended then: its work and its outcome a week later. */
   readonly later?: readonly [work: string, outcome: string]
 }

@@ -6,6 +6,8 @@ import type { Work } from "./Work.ts"
 /** The options of `serve` that the stored data depends on. */
 export const options = { sharding: { shardsPerGroup: 8 }, handleSignals: false } as const
 
+export const writtenAt: number = Date.UTC(2026, 0, 1)
+
 /** The data directory of `serve`, within the archive. */
 export const dataFolder = "data"
 
@@ -29,7 +31,7 @@ export interface Observed {
  */
 export const setAge = (age: Duration.Input): () => void => {
   const realNow = Date.now
-  const offsetMillis = Date.UTC(2026, 0, 1) + Duration.toMillis(age) - realNow()
+  const offsetMillis = writtenAt + Duration.toMillis(age) - realNow()
   Date.now = () => realNow() + offsetMillis
   return () => void (Date.now = realNow)
 }

@@ -17,12 +17,12 @@ export const make = (
   run,
   deploy,
   round,
-  step: (name, { also, stalls, undo, ...more } = {}) =>
+  step: (name, { also, returns, stalls, undo, ...more } = {}) =>
     run.step(name, async ({ attempt, key }) => {
       log.push({ run: id, name, attempt, key })
       await also?.(attempt)
       if (stalls === "work") await stall(deploy)
-      return `${name}@${deploy}`
+      return returns === undefined ? `${name}@${deploy}` : returns() as string
     }, {
       ...more,
       undo: undo && (async (result, { attempt, key }) => {

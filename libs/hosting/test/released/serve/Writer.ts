@@ -41,8 +41,8 @@ export class Writer {
     return writer
   }
 
-  /** Starts a deploy, and runs its scripts. */
-  async serve(deploy: Deploy): Promise<Application> {
+  /** Starts a deploy, and runs the scripts of these scenarios. */
+  async serve(deploy: Deploy, scenarios = this.fixture.scenarios): Promise<Application> {
     const { fixture, log, port } = this
     const app = await serve({
       ...fixture.program(deploy, log),
@@ -51,7 +51,7 @@ export class Writer {
       port,
       address: `localhost:${this.runnerPort}`
     })
-    await Scripts.play(app, fixture.scenarios, deploy, log)
+    await Scripts.play(app, scenarios, deploy, log)
     return app
   }
 

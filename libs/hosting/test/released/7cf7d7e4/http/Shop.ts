@@ -1,5 +1,5 @@
-/** `OrderShop`, and streams, labels and limits. `record.ts` has run it on the release d3e69b15, so it uses only its API. */
-import { actor, event, stream, workflow } from "@dkv/hosting/promise"
+/** `OrderShop`, and streams, labels, limits and a schedule. `record.ts` has run it on the release 7cf7d7e4, so it uses only its API. */
+import { actor, event, schedule, type Scheduled, stream, workflow } from "@dkv/hosting/promise"
 import { z } from "zod"
 import { shop as earlier } from "./OrderShop.ts"
 import type { Definition } from "../../http/Shop.ts"
@@ -39,13 +39,16 @@ const Chat = workflow("Chat", {
   }
 })
 
+const Billing = workflow("Billing", { key: ({ key }: Scheduled) => key, run: async (_, { due }) => due })
+
 const { actors = [], expose = [], workflows = [] } = earlier.program
 
 export const shop: Definition = {
   ...earlier,
   program: {
     actors: [...actors, Room],
-    workflows: [...workflows, Chat],
+    workflows: [...workflows, Chat, Billing],
+    schedules: [schedule("yearly", { workflow: Billing, cron: "0 2 1 1 *", timeZone: "Europe/Zurich" })],
     expose: [...expose, { actor: Room, calls: ["post"], state: true }, { workflow: Chat, events: [Say, Go] }]
   }
 }

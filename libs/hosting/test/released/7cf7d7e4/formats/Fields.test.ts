@@ -1,5 +1,5 @@
 /**
- * The types of stored records and the data of d3e69b15 have the same fields. So a field cannot get another name or type, or go,
+ * The types of stored records and the data of 7cf7d7e4 have the same fields. So a field cannot get another name or type, or go,
  * while data may have it. A new field fails the test too, until it is listed here.
  */
 import { Records as Codec } from "@dkv/runtime/internal"
@@ -9,7 +9,10 @@ import { silenceLog } from "../../Quiet.ts"
 import { Declared, textsOf } from "./Declared.ts"
 import * as Records from "./Records.ts"
 
-/** d3e69b15 declares these, and its fixture lacks them. */
+/** The release before has the fields that 7cf7d7e4 only reads. */
+const archives: ReadonlyArray<string> = ["../data.json.br", "../../d3e69b15/data.json.br"]
+
+/** 7cf7d7e4 declares these, and the fixtures lack them. */
 const notInFixture: ReadonlyArray<string> = [
   // They are written only beside a process of an earlier layout.
   "DurableClock/",
@@ -25,73 +28,62 @@ const notInFixture: ReadonlyArray<string> = [
   "Format.Row.isInDoubt",
   "Records.Finished.revision",
   "Spans.Trace.traceState",
-
+  "Exits.Json.large",
+  "Format.Attempts.hasNoEffect",
+  "Format.Entry.hasLost",
+  "Format.Entry.isDropped",
+  "Format.Entry.isSpared",
+  "Format.Entry.seed",
+  "Format.Head.excused",
+  "Format.Head.unreached",
+  "Format.Row.inherited",
+  "Format.Span.retriedAt",
+  "Holds.Hold.isAutomatic",
+  "Holds.Hold.isRestore",
+  "Message.Attempt.followsOther",
+  "Message.Attempt.id",
+  "Message.Attempt.isChosen",
+  "Message.Attempt.mark",
+  "Message.Message.alias",
+  "Message.Message.attempt",
+  "Message.Message.hasFailed",
+  "Message.Message.heldBy",
+  "Message.Message.isTimer",
+  "Message.Message.takesResult",
+  "Message.Outcome.markedBy",
+  "NamedTimers.Pointer.failed",
+  "Progress.Last.cause=\"schedule\"",
+  "Progress.Last.cause=\"trigger\"",
+  "Progress.Progress.knownFrom",
+  "Progress.Progress.removedAt",
+  "Progress.Progress.retimedAt",
+  "Progress.Progress.triggeredAt",
+  "Records.Finished.ticks",
+  "Records.Pending.ack",
+  "Records.Pending.ack.id",
+  "Records.Pending.ack.replyId",
+  "Records.Pending.interrupt",
+  "Values.Reference.revision",
+  "dkv/Retry",
+  "dkv/Stray/",
+  "dkv/Throw",
+  "dkv/Undo",
+  "dkv/seed",
+  "throw",
+  "unseeded",
   "dkv/InterruptNow",
   // It is the name of a call, and is never stored.
   "dkv/DirectStart",
-  // They end with the lease of their runner.
-  "Records.Notice.timer",
+  // It ends with the lease of its runner.
   "Records.Notice.status=\"retrying\""
 ]
 
 /** Later versions have added these. `docs/internals/actor-formats.md` describes each. */
 const addedLater: ReadonlyArray<string> = [
-  "Format.Attempts.hasNoEffect",
-  "Format.Entry.draws",
-  "Format.Entry.generation",
-  "Format.Entry.hasAppended",
-  "Format.Entry.isDropped",
-  "Format.Entry.next",
-  "Format.Entry.seed",
-  "Format.Entry.turn",
-  "Format.Entry.turnAt",
-  "Format.Head.breachedAt",
-  "Format.Head.excused",
-  "Format.Head.unreached",
-  "Format.Row.digest",
-  "Format.Row.entries",
-  "Format.Row.isDirect",
-  "Format.Row.large",
-  "Exits.Json.large",
-  "Values.Reference.bytes",
-  "Values.Reference.hash",
-  "Values.Reference.revision",
-  "Format.Row.result",
-  "Format.Row.result.exit",
-  "Format.Row.result.id",
-  "Format.Row.secretRevision",
-  "Format.Row.seed",
-  "Format.Ended.isShort",
-  "Message.Message.takesResult",
-
-  "Format.Span.retriedAt",
-  "State.Stored.fields",
-  "Message.Message.hasFailed",
-  "Message.Message.isTimer",
-  "Message.Message.alias",
-  "Message.Message.heldBy",
-  "Records.Finished.heldBy",
-  "NamedTimers.Pointer.failed",
-  "Records.Finished.ticks",
-  "Records.Notice.remedy",
-  "Records.Notice.status=\"paused\"",
-  "Format.Entry.hasLost",
-  "Format.Entry.isSpared",
-  "Format.Entry.isThrown",
-  "Format.Row.inherited",
-  "Message.Attempt.followsOther",
-  "Message.Attempt.id",
-  "Message.Attempt.isChosen",
-  "Message.Attempt.mark",
-  "Message.Message.attempt",
-  "Message.Outcome.markedBy",
-  "dkv/Throw",
-  "dkv/Undo",
-  "throw",
-  "dkv/Retry",
-  "dkv/Stray/",
-  "dkv/seed",
-  "unseeded"
+  "Progress.Progress.beforeBackfill",
+  "Progress.Progress.behindSince",
+  "Progress.Progress.isLate",
+  "Progress.Progress.mayReturn"
 ]
 
 /** They have served the replays of their layout. Today's replay needs none of them. */
@@ -104,9 +96,12 @@ const ignored: ReadonlyArray<string> = [
   "Format.Readings.random"
 ]
 
-it("the records of d3e69b15 have exactly the fields and the names that the runtime declares", async () => {
+it("the records of 7cf7d7e4 have exactly the fields and the names that the runtime declares", async () => {
   silenceLog()
-  const all = await Records.readAll(Opening.unpack(new URL("../data.json.br", import.meta.url)).dataDirectory)
+  const all: Array<Records.Written> = []
+  for (const archive of archives) {
+    all.push(...await Records.readAll(Opening.unpack(new URL(archive, import.meta.url)).dataDirectory))
+  }
   const declared = new Declared()
   for (const record of all) {
     const values = Records.typedValuesOf(record)

@@ -1,4 +1,4 @@
-/** An application with exposed names. `record.ts` has run it on the release d3e69b15, so it uses only the API of that release. */
+/** An application with exposed names. `record.ts` has run it on the release 7cf7d7e4, so it uses only the API of that release. */
 import { actor, event, Failure, workflow } from "@dkv/hosting/promise"
 import { z } from "zod"
 import type { Definition } from "../../http/Shop.ts"
@@ -6,7 +6,6 @@ import type { Definition } from "../../http/Shop.ts"
 const Cart = actor("Cart", {
   initial: { count: 0 },
   attempts: 1,
-  // That release has had no other way.
   deadLetters: true,
   payloads: { add: z.object({ count: z.number() }) },
   calls: {

@@ -1,4 +1,4 @@
-/** All that d3e69b15 has written below the prefix of the fixture, and the types that the runtime declares for it. */
+/** All that a release has written below the prefix of its fixture, and the types that the runtime declares for it. */
 import { Client } from "@dkv/client"
 import { Effect, Stream, Struct } from "effect"
 import { inflateRawSync } from "node:zlib"
@@ -40,7 +40,7 @@ export const journal = "workflows/src/journal/Format.ts"
 /** The values of a record that have a declared type. Undefined for a key that this file does not know. */
 export const typedValuesOf = ({ key, text }: Written): ReadonlyArray<Typed> | undefined => {
   const [, typesOf] = byKey.find(([pattern]) => pattern.test(key)) ?? []
-  return typesOf && (/^[[{]/.test(text) ? typesOf(JSON.parse(text)) : [])
+  return typesOf && (/^[[{]/.test(text) && !key.startsWith("part/") ? typesOf(JSON.parse(text)) : [])
 }
 
 const is = (...type: Name) => (value: unknown): ReadonlyArray<Typed> => [[type, value]]
@@ -50,7 +50,8 @@ const ofRequest = (row: Json): ReadonlyArray<Typed> => {
   const { payload, tag } = row.envelope
   const parent = tag === "parent" ? payload : Object.entries(payload ?? {}).find(([name]) => name.startsWith("~"))?.[1]
   return [
-    ...is(journal, "Row")(row),
+    ...is(journal, "Row")(Struct.omit(row, ["paused"])),
+    ...row.paused ? is("shards/src/storage/Records.ts", "Pending")(row) : [],
     ...tag === "send" ? is("shards/src/storage/encoding/Message.ts", "Message")(payload) : [],
     ...tag === "deferred" ? is(journal, "Event")(payload) : [],
     ...payload?.name === "dkv/Restart" ? is(journal, "Restart")(payload.exit.value) : [],
@@ -73,13 +74,23 @@ const ofReplies = (record: Json): ReadonlyArray<Typed> => [
   ...record.tag === "run" ? is(journal, "Result")(record.replies.at(-1).exit.value) : []
 ]
 
+/** In layout 4, a slot is the list of its lines. */
+const ofSlot = (slot: Json): ReadonlyArray<Typed> =>
+  (slot.lines ?? slot).flatMap((line: Json) => line.slice(5).flatMap(is(journal, "Entry")))
+
 const byKey: ReadonlyArray<readonly [key: RegExp, typesOf: (value: Json) => ReadonlyArray<Typed>]> = [
   [/^(?:request|shard)\//, ofRequest],
   [/^reply\//, ofReplies],
   [/^state\//, is("shards/src/storage/encoding/State.ts", "Stored")],
   [/^result\//, is("shards/src/storage/encoding/Message.ts", "Outcome")],
   [/^timer\//, is("shards/src/delivery/outbox/NamedTimers.ts", "Pointer")],
-  [/^journal\//, (lines) => lines.flatMap((line: Json) => line.slice(5).flatMap(is(journal, "Entry")))],
+  [/^journal\//, ofSlot],
+  [/^completed\//, is("workflows/src/short/SharedLists.ts", "List")],
+  [/^secret\//, is("workflows/src/requests/Seeds.ts", "Secret")],
+  [/^large\//, is("workflows/src/large/Uploads.ts", "Header")],
+  [/^hold\//, is("shards/src/placement/Holds.ts", "Hold")],
+  [/^schedule\//, is("runtime/src/schedules/StoredSchedules.ts", "Stored")],
+  [/^declared\//, is("runtime/src/schedules/Agreement.ts", "Declaration")],
   [/^start\//, is("workflows/src/starts/StartRequests.ts", "Stored")],
   [/^finished\//, is("shards/src/storage/Records.ts", "Finished")],
   [/^ended\//, is(journal, "Ended")],
@@ -93,7 +104,7 @@ const byKey: ReadonlyArray<readonly [key: RegExp, typesOf: (value: Json) => Read
   [/^runner\//, is("shards/src/placement/Registry.ts", "Entry")],
   // These are empty, or have a string, a number, or JSON that a schema checks when it is read.
   [
-    /^(?:run|label|removed|retention|suspect|in-use|lock|machine|caller|exposed|relay)\/|^(?:settings|runs-are-listed)$/,
+    /^(?:run|label|removed|retention|suspect|in-use|lock|machine|caller|exposed|relay|waiting|evicted|fields|type|part)\/|^(?:settings|runs-are-listed)$/,
     () => []
   ]
 ]

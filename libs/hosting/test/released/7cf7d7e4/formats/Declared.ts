@@ -40,7 +40,8 @@ export class Declared {
   }
 
   private visit(declared: Shape, value: unknown, place: string): void {
-    const shape = alternativesOf(declared).find((one) => fits(one, value))
+    const fitting = alternativesOf(declared).filter((one) => fits(one, value))
+    const shape = fitting.find((one) => hasAllFields(one, value)) ?? fitting[0]
     if (shape === undefined) return void this.unknown.add(`${place}=${JSON.stringify(value).slice(0, 40)}`)
     if (shape.kind === "literal" && shape.part !== undefined) this.found.add(shape.part)
     if (shape.kind === "any" || typeof value !== "object" || value === null) return
@@ -107,6 +108,7 @@ export class Declared {
         return members.includes(any) ? any : merge({ kind: "struct", name: place, fields: new Map() }, members)
       }
       case "TSTypeLiteral":
+        if (type.members.some(({ type }) => type === "TSIndexSignature")) return any
         return this.addFields(file, { kind: "struct", name: place, fields: new Map() }, type.members)
       case "TSTypeOperator":
         return inner(type.typeAnnotation)
@@ -191,6 +193,9 @@ const merge = (struct: Struct, others: ReadonlyArray<Shape>): Struct => {
 
 const alternativesOf = (shape: Shape): ReadonlyArray<Shape> =>
   shape.kind === "union" ? shape.members.flatMap(alternativesOf) : [shape]
+
+const hasAllFields = (shape: Shape, value: unknown): boolean =>
+  shape.kind !== "struct" || Object.keys(value as object).every((name) => shape.fields.has(name))
 
 /** It looks only at the top of the value. A `_tag` chooses among structs. */
 const fits = (shape: Shape, value: unknown): boolean => {

@@ -1,4 +1,4 @@
-/** `OrderRequests`, and those about streams, labels and limits. */
+/** `OrderRequests`, and those about streams, labels, limits, holds and schedules. */
 import * as Earlier from "./OrderRequests.ts"
 import { type Request, type Row, sent } from "../../http/Asker.ts"
 
@@ -52,8 +52,27 @@ const ofOperators: ReadonlyArray<Row> = [
   ["POST /workflow/purge-all", { label: ["line=member"], status: "failed" }]
 ]
 
+const ofHolds: ReadonlyArray<Row> = [
+  ["POST /hold", { name: "Order" }],
+  ["POST /hold", { name: "Absent" }],
+  ["GET /holds"],
+  ["GET /workflow-counts?name=Order"],
+  ["POST /release", { name: "Order" }]
+]
+
+const ofSchedules: ReadonlyArray<Row> = [
+  ["GET /schedules"],
+  ["POST /schedules/pause", { name: "yearly" }],
+  ["POST /schedules/pause", { name: "absent" }],
+  ["POST /schedules/resume", { name: "yearly" }],
+  ["POST /schedules/cancel", { name: "yearly" }],
+  ["POST /schedules/backfill", { name: "yearly", from: "2020-01-01", until: "2020-06-01" }],
+  ["GET /workflows?name=Billing"]
+]
+
 export const all: ReadonlyArray<Request> = [
   ...Earlier.all,
   ...[...ofCallers("member"), ...ofOperators, ...ofEnds("member")].map(sent("member")),
-  ...[...ofCallers("own"), ...ofEnds("own")].map(sent("own"))
+  ...[...ofCallers("own"), ...ofEnds("own")].map(sent("own")),
+  ...[...ofHolds, ...ofSchedules].map(sent("member"))
 ]

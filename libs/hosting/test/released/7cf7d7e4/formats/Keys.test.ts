@@ -1,4 +1,4 @@
-/** Each key of actors has the form that d3e69b15 has given it. This file has passed on that release, so its strings must not change. */
+/** Each key of actors has the form that 7cf7d7e4 has given it. This file has passed on that release, so its strings must not change. */
 import { Layout } from "@dkv/runtime/internal"
 import { expect, it } from "@effect/vitest"
 
@@ -96,7 +96,7 @@ const keys: {
   notice: [`notice/slow/${both}/${request}`, "slow", entity, "8191"]
 }
 
-it("each key has the form that d3e69b15 has given it", () => {
+it("each key has the form that 7cf7d7e4 has given it", () => {
   const members = [...Object.keys(layout), ...Object.getOwnPropertyNames(Layout.Layout.prototype)]
   expect(members.sort()).toEqual([...Object.keys(keys), "constructor"].sort())
   for (const [member, [key, ...given]] of Object.entries(keys)) {
