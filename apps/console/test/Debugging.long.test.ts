@@ -316,7 +316,7 @@ test("a schedule is paused, triggered and backfilled, and leads to its last run"
   await page.getByLabel("From").fill("last week")
   await press(page, "Backfill")
   await see(page, /"last week" is no date/)
-  await page.getByLabel("From").fill("2020-06-01")
+  await page.getByLabel("From").fill("2020-06-01 01:30")
   await page.getByLabel("Until").fill("2023-06-01")
   await checkLook(page, "backfill")
   await press(page, "Backfill")

@@ -73,7 +73,7 @@ const NextRun = ({ schedule: { nextMillis, waiting } }: Props): JSX.Element => (
   </>
 )
 
-const Actions = ({ prefix, schedule: { name, pausedMillis, waiting } }: Props): JSX.Element => {
+const Actions = ({ prefix, schedule: { name, pausedMillis, timeZone = "UTC", waiting } }: Props): JSX.Element => {
   const change = <A,>(verb: string, more?: object): Promise<A> =>
     Rest.change<A>("POST", `actors/schedules/${verb}`, { prefix, name, ...more })
   const backfill = async (values: Readonly<Record<string, string | undefined>>): Promise<JSX.Element> => {
@@ -101,8 +101,8 @@ const Actions = ({ prefix, schedule: { name, pausedMillis, waiting } }: Props): 
         <Field
           label="From"
           name="from"
-          example="2030-01-01T00:00+01:00"
-          hint="Without an offset, it is in the zone of the schedule."
+          example="2026-03-01 14:30"
+          hint={`Without an offset, a time is in the zone of the schedule: ${timeZone}.`}
         />
         <Field label="Until" name="until" example="now" hint="This time is left out." isOptional />
         <Choice
