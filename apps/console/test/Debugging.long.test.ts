@@ -457,3 +457,32 @@ test("the page Users says who the port admits, and a logout forgets the token of
   await page.getByRole("heading", { name: "Open the console" }).waitFor()
   assert.notInclude(await page.evaluate<string>("JSON.stringify(localStorage)"), Token.read())
 })
+
+test("a timer ends although it has ticked behind its dialog, and is no failed message", async (page) => {
+  await app.call(Shelf, "lamp").blink()
+  await open(page, "actors?view=timers")
+  const row = page.getByRole("row", { name: /Shelf · lamp/ })
+  await row.getByTitle("Cancel the timer blink").click()
+  assert.notInclude(await page.locator("main").innerText(), "dkv/")
+  const timers = async (list = "timers"): Promise<unknown> =>
+    (await Token.fetch(new URL(`/v1/actors/${list}?type=Shelf&id=lamp`, home))).json()
+  const before = await timers()
+  await poll(timers).not.toEqual(before)
+  await press(page, "Cancel message")
+  await page.getByRole("dialog").waitFor({ state: "detached" })
+  for (const list of ["timers", "inbox", "failed"]) await poll(() => timers(list)).toEqual({ items: [] })
+})
+
+test("a call at a paused inbox is refused in its dialog", async (page) => {
+  await app.send(Shelf, "stuck").jam()
+  await open(page, "actors?view=states&type=Shelf&id=stuck")
+  await see(page, "The inbox is paused")
+  await press(page, "Call")
+  await page.getByRole("dialog").getByLabel("Call", { exact: true }).selectOption("add")
+  await page.getByLabel("count").fill("5")
+  await press(page, "Call")
+  await page.getByRole("dialog").getByRole("alert").filter({ hasText: "paused" }).waitFor()
+  await checkLook(page, "call-refused")
+  await pressAll(page, "Cancel", "Discard", "Discard")
+  assert.strictEqual(await app.call(Shelf, "stuck").add({ count: 1 }), 1)
+})

@@ -87,6 +87,7 @@ export const Shelf = actor("Shelf", {
       self.timer(Shelf, "daily").every("1 day").count()
       self.timer(Shelf, "once").after("1 hour").count()
     },
+    blink: (self): void => void self.timer(Shelf, "blink").every("1 second").count(),
     count() {},
     add: (self, { count }) => self.state += count,
     jam() {

@@ -153,10 +153,7 @@ const Cancel = (
       {(list === "blocked" || list === "inbox") && timer !== undefined && (
         <Notice tone="warning">If the timer repeats, this can end its whole schedule.</Notice>
       )}
-      <p>
-        Its handler is interrupted, and changes no state. A stored message becomes a failed one. Retry all leaves it
-        out, but you can retry it alone.
-      </p>
+      <p>Its handler is interrupted, and changes no state. The message ends, and does not count as failed.</p>
     </Action>
   )
 }
@@ -193,9 +190,7 @@ const FailedCount = ({ prefix, type }: { readonly prefix: string; readonly type:
           This applies to{" "}
           <strong>{"types" in counts && counts.hasMoreFailed && "at least "}{Format.count(failed, "message")}</strong>
           {" "}
-          of{" "}
-          {type ? <Name text={type} /> : "all types"}. A cancelled message stays cancelled. Those of one actor keep
-          their order. Paused inboxes go on too.
+          of {type ? <Name text={type} /> : "all types"}. Those of one actor keep their order. Paused inboxes go on too.
         </p>
       )
     }}
