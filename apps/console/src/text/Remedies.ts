@@ -7,6 +7,7 @@ const replacements: ReadonlyArray<readonly [command: string, own: string]> = [
     "see dkvctl actors failed, and make room with dkvctl actors retry or purge-failed",
     "retry or discard some of the failed messages"
   ],
+  ["See dkvctl actors blocked, and retry", "See the blocked messages, and retry"],
   ["see dkvctl actors blocked, and slow", "see the blocked and the slow messages"]
 ]
 
