@@ -42,7 +42,7 @@ const repeatWithKeys = async (app: Application): Promise<void> => {
 }
 
 const retryPausedInboxes = async (app: Application, url: string): Promise<void> => {
-  await Scripts.until(() => mailboxesOf(app), { sent: ["before"], timer: [], delayed: ["after an hour"] })
+  await Scripts.until(() => mailboxesOf(app), { sent: ["before"], delayed: ["after an hour"] })
   await app.send(Mailbox, "keyed").deliver("paused", { idempotencyKey: "paused" })
   const body = JSON.stringify({ type: "Mailbox" })
   const response = await Token.fetch(`${url}/v1/actors/retry-failed`, { method: "POST", body })

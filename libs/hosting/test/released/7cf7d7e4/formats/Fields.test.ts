@@ -80,6 +80,14 @@ const notInFixture: ReadonlyArray<string> = [
 
 /** Later versions have added these. `docs/internals/actor-formats.md` describes each. */
 const addedLater: ReadonlyArray<string> = [
+  "Format.Chunk.isMarker",
+  "Format.Entry.streams",
+  "Format.Marker.json",
+  "Format.Marker.keep",
+  "Format.Marker.name",
+  "doubt ",
+  "unstored ",
+  "Message.Timer.id",
   "Progress.Progress.beforeBackfill",
   "Progress.Progress.behindSince",
   "Progress.Progress.isLate",
