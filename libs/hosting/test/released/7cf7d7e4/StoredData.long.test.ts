@@ -46,7 +46,7 @@ const retryPausedInboxes = async (app: Application, url: string): Promise<void> 
   await app.send(Mailbox, "keyed").deliver("paused", { idempotencyKey: "paused" })
   const body = JSON.stringify({ type: "Mailbox" })
   const response = await Token.fetch(`${url}/v1/actors/retry-failed`, { method: "POST", body })
-  expect(await response.json()).toMatchObject({ count: 3 })
+  expect(await response.json()).toMatchObject({ messages: 3 })
   await Scripts.until(() => mailboxesOf(app), {
     sent: ["before", "paused", "behind"],
     keyed: ["paused"],
