@@ -5,7 +5,7 @@ import { Effect } from "effect"
 import * as Text from "../terminal/Text.ts"
 
 export interface Finding {
-  readonly kind: "RunsStuck" | "RunsHeld" | "ScheduleLate"
+  readonly kind: "RunsStuck" | "InboxesStuck" | "RunsHeld" | "ScheduleLate"
   readonly severity: "note" | "warning"
   readonly members: ReadonlyArray<string>
   readonly message: string
@@ -43,19 +43,30 @@ export const ofSchedules = (store: Store) =>
 
 /** It is only a note. A deploy may wait for `status --check`, and must be able to bring the fix. */
 export const of = (store: Store) =>
-  Effect.map(Counts.totals(store), ({ failingRuns = 0, runs: { blocked, paused } }): Array<Finding> => {
-    const found = ([
-      [failingRuns, "failing", "--failing"],
-      [paused, "paused", "--status paused"],
-      [blocked, "blocked", "--status blocked"]
-    ] as const).filter(([count]) => count > 0)
-    if (found.length === 0) return []
-    const counts = found.map(([count, word]) => `${count} ${word} run${count === 1 ? "" : "s"}`)
-    return [{
-      kind: "RunsStuck",
-      severity: "note",
-      members: [],
-      message: `The application has ${Phrases.list(counts)}.`,
-      advice: `See why with dkvctl workflows list ${found.map(([, , flag]) => flag).join(", or ")}.`
-    }]
-  })
+  Effect.map(Counts.totals(store), (totals) => [...ofRuns(totals), ...ofInboxes(totals)])
+
+const ofInboxes = ({ blocked }: Counts.Totals): Array<Finding> =>
+  blocked === 0 ? [] : [{
+    kind: "InboxesStuck",
+    severity: "note",
+    members: [],
+    message: `The application has ${blocked} blocked or paused inbox${blocked === 1 ? "" : "es"}.`,
+    advice: "See why with dkvctl actors blocked."
+  }]
+
+const ofRuns = ({ failingRuns = 0, runs: { blocked, paused } }: Counts.Totals): Array<Finding> => {
+  const found = ([
+    [failingRuns, "failing", "--failing"],
+    [paused, "paused", "--status paused"],
+    [blocked, "blocked", "--status blocked"]
+  ] as const).filter(([count]) => count > 0)
+  if (found.length === 0) return []
+  const counts = found.map(([count, word]) => `${count} ${word} run${count === 1 ? "" : "s"}`)
+  return [{
+    kind: "RunsStuck",
+    severity: "note",
+    members: [],
+    message: `The application has ${Phrases.list(counts)}.`,
+    advice: `See why with dkvctl workflows list ${found.map(([, , flag]) => flag).join(", or ")}.`
+  }]
+}

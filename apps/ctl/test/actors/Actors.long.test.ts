@@ -207,6 +207,7 @@ it.effect("blocked messages are listed, and failed ones are retried together", (
     yield* run(Actor.make(type, { state: Schema.Int, initial: 0, calls: [Rpc.make("New")] }).send("eve").New())
     const { text } = yield* until(Effect.delay(dkvctl("actors", "blocked"), 1000), ({ text }) => text !== "")
     assert.match(text, /\teve\t.*\tNew\tblocked\t\d+s\tthe actor has no call New/)
+    assert.include((yield* dkvctl("status", "-w", "json")).text, "1 blocked or paused inbox")
     control.isBroken = true
     yield* run(Effect.forEach(["ann", "bob", "cid", "dan"], (id) => Counter.send(id).Add({ by: 5 })))
     const [first, second, third] = yield* messages("failed", 4)
