@@ -52,7 +52,21 @@ import { unlessRecorded } from "@dkv/workflows/body/InvalidTime"
 
 export { emit } from "@dkv/workflows/Events"
 
-/** Defines an event. With `repeats: true`, each wait takes the next one. With `false`, each gets the first one. */
+/**
+ * Defines an event. With `repeats`, each wait takes the next one of this name. With `repeats: false`, it is a flag that
+ * each wait gets. Without the option, a run that has got it pauses at a further wait.
+ *
+ * **Example** (Answer each message)
+ *
+ * ```ts
+ * import { Workflows } from "dkv/actors"
+ * import { Effect, Schema } from "effect"
+ *
+ * const Message = Workflows.event("Message", { success: Schema.String, repeats: true })
+ *
+ * const body = Effect.forever(Effect.flatMap(Workflows.wait(Message), (text) => Workflows.step("answer", Effect.log(text))))
+ * ```
+ */
 export const event: typeof Events.event = (name, options) => DefinedEvents.note(Events.event(name, options))
 export { join, start, type StartOptions } from "@dkv/workflows/starts/StartWithOptions"
 export { label, log } from "@dkv/workflows/steps/LabelsAndLog"

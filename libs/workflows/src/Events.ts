@@ -9,21 +9,7 @@ import * as ValueText from "@dkv/shards/base/ValueText"
 import * as Limits from "@dkv/shards/base/Limits"
 import * as Names from "@dkv/shards/base/Names"
 
-/**
- * Defines an event. With `repeats`, each wait takes the next one of this name. With `repeats: false`, it is a flag that
- * each wait gets. Without the option, a run that has got it pauses at a further wait.
- *
- * **Example** (Answer each message)
- *
- * ```ts
- * import { Workflows } from "dkv/actors"
- * import { Effect, Schema } from "effect"
- *
- * const Message = Workflows.event("Message", { success: Schema.String, repeats: true })
- *
- * const body = Effect.forever(Effect.flatMap(Workflows.wait(Message), (text) => Workflows.step("answer", Effect.log(text))))
- * ```
- */
+/** See `Workflows.event`. */
 export const event = <Success extends Schema.Top = Schema.Void>(
   name: string,
   { repeats, success, ...others }: {

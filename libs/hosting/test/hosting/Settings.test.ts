@@ -22,6 +22,8 @@ it.effect.each<[unknown, Variables, RegExp]>([
   [{ dataDirectory }, { DKV_ACTORS_TLS: "true" }, /^DKV_ACTORS_TLS "true" is not known: write require/],
   [{ dataDirectory }, { DKV_ACTORS_TLS: "require" }, /^DKV_ACTORS_TLS needs .* set DKV_CERTS_DIR/],
   [{ endpoints: "localhost:1" }, { DKV_ACTORS_TLS: "require" }, /this runner has none: set DKV_ACTORS_CA_FILE/],
+  [{ endpoints: "localhost:1", onBackup: () => {} }, {}, /^onBackup has no effect here/],
+  [{ endpoints: "localhost:1" }, { DKV_BACKUP_INTERVAL: "1h" }, /^DKV_BACKUP_INTERVAL has no effect here/],
   [{ endpoints: 3000 }, {}, /^endpoints must be a list/],
   [{ dataDirectory, endpoints: "localhost:1" }, {}, /both dataDirectory and endpoints/],
   [{ dataDirectory }, { DKV_INITIAL_CLUSTER: "a=localhost:1" }, /^DKV_NAME is missing: .* for example DKV_NAME=dkv-0$/],

@@ -76,10 +76,7 @@ export const runner = (given: StoreLocation.DurableOptions, openMember: OpenMemb
         return yield* new ActorsError({ message: idlePort })
       }
       yield* ClusterTls.withoutMember(written, true)
-      yield* UnusedVariables.checkWithoutData
-      if (given.onBackup !== undefined) {
-        yield* Effect.logWarning("onBackup is never called, because this process holds no data: back up its cluster")
-      }
+      yield* UnusedVariables.checkWithoutData(given.onBackup !== undefined)
       const client = yield* remote(store)
       const options = yield* starting(QuotedVariables.withPrefix(client, given, written))
       return Layer.provideMerge(

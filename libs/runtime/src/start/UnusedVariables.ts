@@ -40,11 +40,16 @@ export const checkMember = (known: ReadonlyArray<string>): Check =>
   Effect.andThen(checkNames("member", known), checkFiles(known))
 
 /** For a runner on a remote cluster. Its user would believe in a backup that no process makes. */
-export const checkWithoutData: Check = Effect.gen(function*() {
-  if ((yield* Options.variable("DKV_BACKUP_URL")) === undefined) return
+export const checkWithoutData: (hasHook: boolean) => Check = Effect.fnUntraced(function*(hasHook) {
+  const variables = yield* Effect.filter(
+    ["DKV_BACKUP_URL", "DKV_BACKUP_INTERVAL", "DKV_BACKUP_DIR"],
+    (name) => Effect.map(Options.variable(name), (value) => value !== undefined && value !== "0")
+  )
+  const name = hasHook ? "onBackup" : variables[0]
+  if (name === undefined) return
   return yield* new ActorsError({
-    message: "DKV_BACKUP_URL has no effect here, because this process uses a remote cluster and holds no data: " +
-      "set it for the members of that cluster, and remove it here"
+    message: `${name} has no effect here, because this process uses a remote cluster and holds no data: ` +
+      "back up the members of that cluster, and remove it here"
   })
 })
 
