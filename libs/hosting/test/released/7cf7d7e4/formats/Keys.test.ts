@@ -92,6 +92,7 @@ const keys: {
   connection: ["caller/9/a%2Fb", 9, "a/b"],
   inUse: ["in-use/default:7", "default:7"],
   suspect: [`suspect/${request}`, "8191"],
+  convictions: ["suspect/a%2Fb/", "a/b"],
   notices: ["notice/blocked/", "blocked"],
   notice: [`notice/slow/${both}/${request}`, "slow", entity, "8191"]
 }
