@@ -105,7 +105,7 @@ const unlessInDoubt = (state: State, ending: Ending): Ending | undefined => {
   return void state.drain({ _tag: "Suspended", pause: { status: "paused", error, unreached: keys } })
 }
 
-const choice = "To complete this run as it is, resume it. To undo its steps, interrupt it"
+const choice = "Before you deploy the fix, resume this run to complete it as it is, or interrupt it to undo its steps"
 
 /**
  * A step without a result may have taken effect, but its undo needs that result. One without an undo may spoil the others:

@@ -8,9 +8,13 @@ const tenant = { key: "tenant/a", concurrent: 5 }
 const hourly = { key: "hourly", concurrent: 5, perMinute: 1 / 60 }
 
 let turns = 0
+let isMended = false
 
 /** The tests of two releases have these runs, and may share a process. */
-export const resetTurns = (): void => void (turns = 0)
+export const resetTurns = (): void => {
+  turns = 0
+  isMended = false
+}
 
 const queued = (limit: Workflows.Limit | ReadonlyArray<Workflows.Limit>, turn: number): Scenario => ({
   workflow: "Job",
@@ -40,16 +44,12 @@ export const queues: Scenarios = {
     outcome: `completed: "encode@2 yes token@2"`
   },
   "the child of a holder": {
-    // A step with the limit of its parent would wait for ever, so it is refused.
+    // A step with the limit of its parent would wait for ever, so it pauses the run until its code is mended.
     body: async ({ step, wait }) => {
       const answer = await wait("go")
-      try {
-        return await step("encode", { limit: encode })
-      } catch {
-        return answer
-      }
+      return isMended ? answer : await step("encode", { limit: encode })
     },
-    script: { 3: [go] },
+    script: { 3: [go, { until: "paused" }, async () => void (isMended = true), { action: "resume" }] },
     stored: ["suspended", ""],
     work: "",
     outcome: `completed: "yes"`
