@@ -131,3 +131,32 @@ it("a body that returns a stand-in completes, and only a reader gets an error", 
   const response = await app.fetch(new Request("http://localhost/result/Child/passes"), { authorize: "public" })
   expect(response.status).toBe(500)
 })
+
+it("a resume repeats a step that has changed, because no stand-in sees a comparison", async () => {
+  const Old = flowOf(async (run) => (await run.step("expire", () => new Answer())).id === 0)
+  const Fixed = flowOf(async (run) => await run.step("expire", () => 0) === 0)
+  const app = await open({ workflows: [Old] })
+  await expect(app.execute(Old, { id: "a" })).rejects.toThrow("is paused")
+  await app.deploy({ workflows: [Fixed] })
+  await app.workflows.repair(Fixed, "a", { action: "resume" })
+  expect(await app.execute(Fixed, { id: "a" })).toBe(true)
+})
+
+it("a deploy repeats no step of a run that has gone on after its resume", async () => {
+  let saves = 0
+  const save = () => (saves++, new Answer())
+  const release = (work: () => Answer, isRead: boolean) =>
+    flowOf(async (run) => {
+      const saved = await run.step("save", work)
+      return isRead ? saved.id : await run.wait(Go)
+    })
+  const Flow = release(save, true)
+  const app = await open({ workflows: [Flow] })
+  await expect(app.execute(Flow, { id: "a" })).rejects.toThrow("is paused")
+  await app.deploy({ workflows: [release(save, false)] })
+  await app.workflows.repair(Flow, "a", { action: "resume" })
+  await app.skip("1 minute")
+  await app.deploy({ workflows: [release(() => save(), false)] })
+  await app.emit(Flow, "a", Go)
+  expect([await app.execute(Flow, { id: "a" }), saves]).toEqual([true, 1])
+})

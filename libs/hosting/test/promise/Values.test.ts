@@ -77,13 +77,13 @@ it("a value with the most levels passes a step, a replay, a call and a state", a
   expect((await app.state(Box, "a")).items).toHaveLength(1)
 })
 
-it("a body that reads the result of a query is shown the form that works", async () => {
+it("a body that reads the result of a query is told what to return", async () => {
   class Result {
     readonly rows = []
   }
   const Flow = flowOf(async (run) => (await run.step("save", () => new Result())).rows)
   await expect((await open({ workflows: [Flow] })).execute(Flow, { id: "a" }))
-    .rejects.toThrow(/an instance of Result cannot be stored.*\(await pool.query\(…\)\).rows/s)
+    .rejects.toThrow(/an instance of Result cannot be stored.*return only the plain fields/s)
 })
 
 it("a payload that is too large is a PayloadError", async () => {

@@ -29,7 +29,7 @@ export const onAsk = (state: State, { isProtected, parent, request }: Extract<In
   step.isProtected ||= step.entry.isSpared === true
   step.isAwaited = true
   if (step.entry.exit !== undefined) {
-    if (request.kind === "step") Unstored.onAsk(state, request)
+    if (request.kind === "step") Unstored.onAsk(state, request, step.entry)
     if (step.state === "done" || step.state === "parked") Results.offer(state, step)
     return
   }

@@ -49,7 +49,7 @@ const ofBug = "Deploy a fix for this error, and then resume the run. Its finishe
 const ofPause = ({ head, inOrder, isInterrupted }: Journal): string => {
   const { reason = "", unreached } = head!
   if (unreached?.[0]?.startsWith(Format.excuses.unstored) === true) {
-    return "Deploy a fix, and then resume the run. If the code still uses that result, its step runs again with its key."
+    return "Deploy a fix, and then resume the run. The step runs again with its key, unless it is unchanged and no code uses its result."
   }
   if (unreached?.[0]?.startsWith(Format.excuses.doubt) === true) {
     return "Check its steps. To complete the run as it is, resume it. To undo its steps, interrupt it."
