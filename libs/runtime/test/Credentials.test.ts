@@ -25,7 +25,10 @@ test("a call needs the key of its connection, the token of its credential, and a
       const { challenge } = yield* Effect.andThen(lines.write(Frames.hello), Frames.expect(lines, Frames.Welcome))
       if (writes) yield* client.put(layout.connection(lease, challenge), "")
       yield* lines.write(JSON.stringify({ lease, token }))
-      const calls: Frames.Calls = { seen: 0, items: [[1, 1e15, null, ["Door", "one", "default", 1, message, null]]] }
+      const calls: Frames.Calls = {
+        seen: 0,
+        items: [[1, 1e15, null, ["Door", "one", "default", 1, message, null, "1.0"]]]
+      }
       return { call: Effect.andThen(lines.write(JSON.stringify(calls)), lines.read) }
     })
     yield* Effect.flip((yield* connect("token", false)).call)
