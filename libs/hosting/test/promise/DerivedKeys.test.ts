@@ -133,6 +133,16 @@ it("the results stay while their message may be retried, and go after it", async
   expect(await repair(({ client, layout }) => client.count({ prefix: layout.allResults }))).toBe(0)
 })
 
+it("the results of a call without a key go soon after its timeout", async () => {
+  const { app, Cart, repair } = await start("a handler", ({ call }) => call(Wallet, "bank").forward(1))
+  const results = () => repair(({ client, layout }) => client.count({ prefix: layout.allResults }))
+  await app.call(Cart, "a").run(undefined, { timeout: "1 hour" }).catch(() => {})
+  await app.skip("1 hour")
+  expect(await results()).toBe(4)
+  await app.skip("1 hour")
+  expect(await results()).toBe(0)
+})
+
 it("a step in Effect has derived keys too", async () => {
   const Flow = Workflow.make("Flow", { payload: { id: Schema.String }, idempotencyKey: ({ id }) => id })
   const layer = Flow.toLayer(() =>

@@ -42,6 +42,7 @@ export interface Shared<Item = never> {
 /** Work that may run again. Its `id` is the same in all attempts. The other fields keep the results of its calls until it has ended. */
 export interface Source extends Pick<Finished, "step" | "heldBy"> {
   readonly id: string
+  readonly repeatsForMillis?: number | undefined
 }
 
 /** The handler of an actor. Mutable. */

@@ -242,6 +242,7 @@ export class Activation implements Owner {
       sender,
       instance,
       stateKey,
+      now: this.shared.now,
       results: loaded?.results ?? [],
       settled: this.uncommitted.settled(),
       onCall: () => suspects.letOthersRun(job)

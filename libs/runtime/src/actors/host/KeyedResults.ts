@@ -1,6 +1,7 @@
 /** The results that an actor stores under idempotency keys. */
 import { Client } from "@dkv/client"
 import { Effect } from "effect"
+import * as Limits from "@dkv/shards/base/Limits"
 import type { Sender } from "@dkv/shards/delivery/outbox/Sender"
 import type { Changes, Source } from "@dkv/shards/storage/Changes"
 import type { Message, Outcome } from "@dkv/shards/storage/encoding/Message"
@@ -37,9 +38,9 @@ export const resultOf = ({ attempt, name }: Message, stored: Found["stored"]): s
 
 /** Stores the answer to a job, and lists it for retention. */
 export const write = Effect.fnUntraced(
-  function*(sender: Sender, changes: Changes, { message }: Job, found: Found, answer: string): Effect.fn.Return<void> {
+  function*(sender: Sender, changes: Changes, job: Job, found: Found, answer: string): Effect.fn.Return<void> {
     const { layout } = sender.store
-    const { alias, attempt, heldBy, name, step } = message
+    const { alias, attempt, heldBy, name, repeatsForMillis, step } = job.message
     const [first, spare, mark] = found.keys as readonly [string, string, string]
     const key = alias !== undefined || found.stored[1] !== undefined ? spare : first
     const keys: [string, ...Array<string>] = [key.slice(layout.prefix.length)]
@@ -54,20 +55,25 @@ export const write = Effect.fnUntraced(
       changes.writes.set(mark, Records.encode(marked))
       keys.push(mark.slice(layout.prefix.length))
     }
-    changes.writes.set(
-      layout.finished("idempotencyKeys", (yield* clockOf(sender.store)).forRecords(), sender.nextId()),
-      Records.encode({ keys, step, heldBy } satisfies Records.Finished)
-    )
+    const now = (yield* clockOf(sender.store)).forRecords()
+    // The repeat of a sent message may wait in the inbox for any time.
+    const listing = job._tag === "Call" && repeatsForMillis !== undefined
+      ? layout.finished("replies", now + repeatsForMillis, sender.nextId())
+      : layout.finished("idempotencyKeys", now, sender.nextId())
+    changes.writes.set(listing, Records.encode({ keys, step, heldBy } satisfies Records.Finished))
   }
 )
 
 /** What the keys of a handler's own calls are derived from. Messages with one key are one request, so they share it. */
-export const sourceOf = (layout: Layout, address: Address, job: Job): Source => {
-  const { heldBy, key, name, step } = job.message
+export const sourceOf = (layout: Layout, address: Address, job: Job, now: number): Source => {
+  const { heldBy, key, name, repeatsForMillis, step } = job.message
   const request = job._tag === "Sent" ? Records.nameOf(job.entry.record) : undefined
   const own = request &&
     [layout.pending(request), layout.request(request)].map((one) => one.slice(layout.prefix.length))
   const ownId = job._tag === "Call" ? job.id : request!.requestId
   const id = JSON.stringify([address.entityType, address.entityId, name, key ?? [ownId]])
-  return { id, step, heldBy: own ?? heldBy }
+  if (job._tag === "Sent") return { id, step, heldBy: own }
+  const left = Math.max(0, Math.ceil(job.deadline - now))
+  const isBrief = key === undefined && left < Limits.retentionMillis.idempotencyKeys
+  return { id, step, heldBy, repeatsForMillis: isBrief ? left : repeatsForMillis }
 }

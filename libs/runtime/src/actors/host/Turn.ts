@@ -39,6 +39,8 @@ export interface Setting extends Pick<Changes.Handler, "settled" | "onCall"> {
   readonly sender: Sender
   readonly instance: Instance
   readonly stateKey: string
+  /** The monotonic clock. */
+  readonly now: () => number
   /** What the store has at `resultKeysOf`. */
   readonly results: ReadonlyArray<Client.KeyValue | undefined>
 }
@@ -67,7 +69,7 @@ const collect = Effect.fnUntraced(function*(setting: Setting, job: Job): Effect.
     address,
     caller: job.message.caller,
     dueMillis: job._tag === "Sent" ? job.entry.record.deliverAt : undefined,
-    source: () => KeyedResults.sourceOf(sender.store.layout, address, job),
+    source: () => KeyedResults.sourceOf(sender.store.layout, address, job, setting.now()),
     isRetried: job.message.hasFailed,
     settled,
     usesOtherKeys: false,

@@ -29,6 +29,8 @@ export interface Message {
   readonly step?: StepOfRun | undefined
   /** The same for the handler of a sent message, as in `Records.Finished`. */
   readonly heldBy?: ReadonlyArray<string> | undefined
+  /** The same for the handler of a call without a key: the time for which its caller may still repeat that. */
+  readonly repeatsForMillis?: number | undefined
   /** It was a failed message. So it runs again although its key has an error as its result. */
   readonly hasFailed?: true
 }
