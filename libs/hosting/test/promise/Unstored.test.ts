@@ -76,6 +76,22 @@ it.each<[string, Use]>([
   expect(keys).toEqual([keys[0], keys[0], keys[0]])
 })
 
+it("one resume repeats each step with that name whose result is used", async () => {
+  const saved: Array<number> = []
+  const release = (result: () => Answer) =>
+    flowOf(async (run) => {
+      const all = await Promise.all([1, 2, 3].map((at) => run.step("save", () => (saved.push(at), result()))))
+      run.log("saved", all[0])
+      return all[1]!.id + all[2]!.id
+    })
+  const Flow = release(() => new Answer())
+  const app = await open({ workflows: [Flow] })
+  await expect(app.execute(Flow, { id: "a" })).rejects.toThrow(/is paused/)
+  await app.deploy({ workflows: [release(() => ({ id: 7, password: "" }))] })
+  await app.workflows.repair(Flow, "a", { action: "resume" })
+  expect([await app.execute(Flow, { id: "a" }), saved]).toEqual([14, [1, 2, 3, 2, 3]])
+})
+
 it("a resume repeats nothing if the code no longer uses the result", async () => {
   const { deploy, keys, resume, show } = await saving((_, saved) => saved.id)
   await show()

@@ -19,13 +19,14 @@ const suffix = " (again)"
 
 /** `text` names the line and the result. */
 export const onUse = (state: State, name: string, text: string): void => {
-  const excuse = excuseOf(state, name)
+  const again = state.journal.entries.get(`step/${name}${suffix}`)
+  const unreached = [excuseOf(state, name), ...again === undefined ? [sharedExcuseOf(state, name)] : []]
   const mayRepeat = state.phase._tag === "Running"
-  if (mayRepeat && state.journal.head?.excused?.includes(excuse) === true) return addRepeat(state, name)
-  const { attempts, exit } = state.journal.entries.get(`step/${name}${suffix}`) ?? {}
+  if (mayRepeat && unreached.some((one) => state.journal.head?.excused?.includes(one))) return addRepeat(state, name)
+  const { attempts, exit } = again ?? {}
   const failure = exit?._tag === "Failure" ? `. Its repeat has failed: ${attempts?.error ?? "with a Failure"}` : ""
   const error = new Error(`${text}${failure}. ${mayRepeat ? remedy : remedyAtEnd}`)
-  state.drain({ _tag: "Suspended", pause: { status: "paused", error, ...mayRepeat && { unreached: [excuse] } } })
+  state.drain({ _tag: "Suspended", pause: { status: "paused", error, ...mayRepeat && { unreached } } })
 }
 
 /** The body asks for a step that has this result. */
@@ -65,10 +66,15 @@ const attemptsOf = ({ journal: { entries } }: State, name: string): number =>
   (entries.get(`step/${name}${suffix}`) ?? entries.get(`step/${name}`))!.attempts?.count ?? 0
 
 /** A resume allows one repeat, and none once the run has gone on. */
-const excuseOf = (state: State, name: string): string => {
-  const turns = state.journal.entries.values().filter(({ next }) => next !== undefined).toArray().length
-  return `${Format.excuses.unstored}${name} ${attemptsOf(state, name)} ${turns}`
-}
+const excuseOf = (state: State, name: string): string =>
+  `${Format.excuses.unstored}${name} ${attemptsOf(state, name)} ${turnsOf(state)}`
+
+/** It also allows one for each other step with that name whose result is used, as in a loop. */
+const sharedExcuseOf = (state: State, name: string): string =>
+  `${Format.excuses.unstored}${name.replace(/#\d+$/, "")} all ${turnsOf(state)}`
+
+const turnsOf = ({ journal }: State): number =>
+  journal.entries.values().filter(({ next }) => next !== undefined).toArray().length
 
 const remedy =
   "That step has done its work. If a repeat is safe, let it return only the plain fields that are needed, and resume the run: " +

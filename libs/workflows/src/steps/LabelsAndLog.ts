@@ -10,6 +10,7 @@ import { record } from "@dkv/shards/base/OptionChecks"
 import { shown } from "@dkv/shards/base/ValueText"
 import * as MistakeWarnings from "@dkv/shards/base/MistakeWarnings"
 import * as CallSites from "@dkv/shards/base/CallSites"
+import * as StandIns from "@dkv/shards/base/errors/StandIns"
 import * as Format from "../journal/Format.ts"
 import type { Journal } from "../journal/Journal.ts"
 
@@ -68,7 +69,7 @@ const write = (level: LogLevel.Severity, message: ReadonlyArray<unknown>): Repor
   inRun(({ instance, state }) =>
     Effect.withFiber((fiber) =>
       fiber.getRef(Within) === undefined && state.turn.kind !== "new" ? Effect.void : Effect.annotateLogs(
-        Effect.logWithLevel(level)(...message),
+        Effect.logWithLevel(level)(...message.map((part) => StandIns.storedOf(part)?.message ?? part)),
         { workflow: instance.workflow._tag, key: state.journal.start!.ownKey ?? instance.executionId }
       )
     )
