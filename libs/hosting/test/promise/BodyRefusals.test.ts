@@ -47,6 +47,15 @@ it("a later wait may have the rest of a deadline as its timeout", async () => {
   expect(await (await open({ workflows: [Flow] })).execute(Flow, { id: "a" })).toEqual([undefined, undefined])
 })
 
+it("so may a first wait that has read the clock", async () => {
+  const Flow = flowOf(async (run) => {
+    const deadline = Date.now() + 60_000
+    await run.sleep("work", 59_500)
+    return run.wait(Go, { timeout: deadline - Date.now() })
+  })
+  expect(await (await open({ workflows: [Flow] })).execute(Flow, { id: "a" })).toBeUndefined()
+})
+
 it("a payload that its schema refuses can be caught, and is reported once", async () => {
   const troubles: Array<Trouble> = []
   const Flow = flowOf(async (run) => {

@@ -107,8 +107,9 @@ export const next = (
 ): ReturnType<typeof event> => {
   checkSecondWait(body, awaited)
   let name = body.numbered("event", awaited.name)
-  // A later wait of a loop may get what is left of a deadline, which can be any number.
-  const given = (name.includes("#") ? millisOf : timeoutMillisOf)("timeout", timeout, -Infinity)
+  // What is left of a deadline can be any number.
+  const mayBeRest = name.includes("#") || body.surroundings.reads > 0
+  const given = (mayBeRest ? millisOf : timeoutMillisOf)("timeout", timeout, -Infinity)
   if (Result.isFailure(given)) unlessRecorded(body.state.journal.entries, { kind: "event", name }, given.failure)
   let timeoutMillis = Math.max(0, Result.getOrElse(given, () => 0))
   for (const [option, test] of [["drop", drop], ["match", match]] as const) {

@@ -32,7 +32,8 @@ export class Surroundings implements Answers {
   /** That of the present turn. */
   private readonly seed: () => string
   private moment: Moment = { at: 0 }
-  private reads = 0
+  /** Of the clock, in this turn. */
+  reads = 0
   private loopEndsAt = 0
   private mayDrawBytes = false
   private sequences: Map<string, number> | undefined
