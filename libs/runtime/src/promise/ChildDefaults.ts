@@ -12,7 +12,6 @@ import * as Limits from "@dkv/shards/base/Limits"
 import type { Body } from "@dkv/workflows/body/Body"
 import * as Exits from "@dkv/workflows/journal/Exits"
 import * as Format from "@dkv/workflows/journal/Format"
-import * as OriginalPayload from "@dkv/workflows/steps/OriginalPayload"
 
 type Fields = Readonly<Record<string, unknown>>
 
@@ -32,7 +31,7 @@ export const stable = (
   const { state: { journal, markers, turn }, surroundings } = body
   const keyOf = (payload: unknown): string => surroundings.withRandomBytes(() => idempotencyKey(payload as never))
   if (keyOf(copy) === keyOf(given)) return Effect.succeed(copy)
-  const name = body.numbered("marker", `defaults of ${_tag} ${OriginalPayload.digestOf(given)}`)
+  const name = body.numbered("marker", `defaults of ${_tag}`)
   const stored = journal.entries.get(Format.memoKeyOf(name))?.exit as Exits.Success | undefined
   // An earlier release has refused this child, and the body has gone on without it.
   if (stored === undefined && turn.kind === "exact") return Effect.die(new Error(unstable(_tag)))

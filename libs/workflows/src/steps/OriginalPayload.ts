@@ -69,7 +69,7 @@ const isRecord = (value: unknown): value is Readonly<Record<string, unknown>> =>
   Predicate.isObject(value) && Object.getPrototypeOf(value) === Object.prototype
 
 /** Undefined for a payload that has no JSON. Equal digests of different payloads only hide a shift. */
-export const digestOf = (payload: unknown): string | undefined => {
+const digestOf = (payload: unknown): string | undefined => {
   let json: string | undefined
   try {
     json = JSON.stringify(payload, plain)
