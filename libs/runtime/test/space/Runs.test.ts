@@ -147,11 +147,15 @@ test("runs wait before they use up the reserve, and can be ended meanwhile", fun
   yield* Effect.sleep(5000)
   yield* run(Counter.call("one").Add())
   assert.match(logged("runs wait")[0]!, /The most room goes to .*the workflow Flow \(about [\d.]+ .iB\)/)
-  const [killed, interrupted] = ids.splice(-2)
+  const waiting = yield* Effect.filter(
+    ids,
+    (id) => Effect.map(run(Workflows.show(Flow, id)), ({ status }) => status !== "completed")
+  )
+  const [killed, interrupted] = waiting.splice(-2)
   yield* Effect.all([repair({ action: "kill" }, killed), repair(interrupt, interrupted)])
   yield* Effect.all([reaches("failed", killed), reaches("failed", interrupted), repair({ action: "purge" }, killed)])
   yield* client.clusterSettings({ spaceBytesMax: 0 })
-  assert.deepStrictEqual(new Set(yield* Effect.forEach(ids, (id) => outcome(id))), new Set(["ok"]))
+  assert.deepStrictEqual(new Set(yield* Effect.forEach(waiting, (id) => outcome(id))), new Set(["ok"]))
 })
 
 test("runs that wait for room end one by one, so that retention can free it", function*(flows) {

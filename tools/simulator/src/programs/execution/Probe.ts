@@ -112,7 +112,10 @@ export class Probe {
     if (this.history.pauses.length > 0) return undefined
     if (kind === "bytes") return void randomBytes(8)
     if (kind === "fetch") {
-      return fetch("data:,", { signal: AbortSignal.abort() }).catch(() => this.history.fetched.push(visit))
+      // Only the real `fetch` looks at the signal.
+      return fetch("data:,", { signal: AbortSignal.abort() }).catch(({ name }: Error) => {
+        if (name === "AbortError") this.history.fetched.push(visit)
+      })
     }
     // The runner sees a timer of Node, and none of the simulation.
     clearTimeout(setTimeout(() => {}))
