@@ -26,6 +26,7 @@ import {
   type Duration,
   Effect,
   Exit,
+  Fiber,
   type Option,
   Predicate,
   Random,
@@ -121,7 +122,8 @@ export const step = <R, Success extends Schema.Top = Schema.Void, Error extends 
 > =>
   inBody("step", name, (body, context) => {
     const { error: errorSchema = Schema.Never, success: successSchema = Schema.Void, undo } = options
-    let fate: Steps.Fate = "lost"
+    const fiber = Fiber.getCurrent()!
+    let isKept = false
     const task = Steps.plan(body, name, options, {
       context,
       successSchema,
@@ -134,12 +136,9 @@ export const step = <R, Success extends Schema.Top = Schema.Void, Error extends 
         // A result with a schema may be a number, for which nothing can stand.
         standIn: (name, stored) => undo.length > 0 ? body.onUnstored(name, stored) : undefined
       },
-      fate: () => fate
+      fate: () => isKept ? "kept" : body.watch?.hasLostRace(fiber) === true ? "lost" : "left"
     })
-    const result = Effect.map(Effect.flatten(body.perform(task)), (result) => (fate = "kept", result))
-    return undo === undefined
-      ? result
-      : Effect.onInterrupt(result, () => Effect.sync(() => void (fate = body.watch!.failures > 0 ? "left" : "lost")))
+    return Effect.map(Effect.flatten(body.perform(task)), (result) => (isKept = true, result))
   })
 
 /** Sleeps for a time or until a date, without taking memory. A repeated name is a new sleep. */

@@ -33,6 +33,18 @@ const caughtAll: Order = async (run, charge, mail) => {
   await run.sleep("pack", "1 hour")
 }
 
+const caughtWrapped: Order = (_, ...steps) => Promise.all(steps.map(async (step) => step())).catch(() => {})
+
+const caughtSecond: Order = (run, charge, mail) =>
+  Promise.all([(async () => (await run.step("check", () => {}), await charge()))(), mail()]).catch(() => {})
+
+const caughtThen: Order = (_, charge, mail) => Promise.all([charge().then(String), mail()]).catch(() => {})
+
+const afterRace: Order = async (run, charge, mail) => {
+  await Promise.race([run.step("pay", () => {}), (async () => await run.sleep("limit", "1 day"))()])
+  await forgottenAwait(run, charge, mail)
+}
+
 const forgottenAwait: Order = async (run, charge) => {
   if (run.wait(Go) !== undefined) await charge()
 }
@@ -40,6 +52,11 @@ const forgottenAwait: Order = async (run, charge) => {
 it.each<[string, Order, number, RegExp]>([
   ["a caught Promise.all with a later step", caughtAll, 30, /is paused: .*"charge".*allSettled/],
   ["a caught Promise.all with an earlier step", caughtAll, 0, /is paused: .*"charge".*allSettled/],
+  ["one of async functions with a later step", caughtWrapped, 30, /is paused: .*"charge".*allSettled/],
+  ["one of async functions with an earlier step", caughtWrapped, 0, /is paused: .*"charge".*allSettled/],
+  ["one with the second step of an async function", caughtSecond, 0, /is paused: .*"charge".*allSettled/],
+  ["one with a callback", caughtThen, 30, /is paused: .*"charge".*allSettled/],
+  ["a wait without await after a race", afterRace, 0, /is paused: .*never used the wait for "Go"/],
   ["a wait without await", forgottenAwait, 0, /is paused: .*Doubts.test.ts:\d+: .*never used the wait for "Go"/]
 ])("%s pauses its run until an operator chooses", async (_, order, chargeMillis, reason) => {
   const resumed = await ordering(order, chargeMillis)
@@ -57,6 +74,21 @@ it.each<[string, Order, Array<string>]>([
     const charged = charge()
     await Promise.all([charged, mail()]).catch(() => charged)
   }, ["charge"]],
+  ["awaits it only after such a failure", async (_, charge, mail) => {
+    const charged = charge()
+    await Promise.all([(async () => await mail())()]).catch(() => {})
+    await charged
+  }, ["charge"]],
+  ["has it before such a failure, or after it", async (_, charge, mail) => {
+    await charge()
+    await Promise.all([(async () => await mail())()]).catch(() => {})
+    await charge()
+  }, ["charge", "charge"]],
+  ["catches such a failure in another branch", (run, charge, mail) =>
+    Promise.all([
+      (async () => await charge())(),
+      run.step("check", () => {}).then(() => Promise.all([(async () => await mail())()]).catch(() => {}))
+    ]), ["charge"]],
   ["lets the step lose a race", (_, charge, mail) => Promise.race([charge(), mail().catch(() => {})]), [
     "charge",
     "refund"

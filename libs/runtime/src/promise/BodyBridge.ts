@@ -10,7 +10,8 @@ import { Bridge, current, type End, type Owner } from "./Bridge.ts"
 import { MissingAwaits } from "./checks/MissingAwaits.ts"
 import type { Failure } from "./Failure.ts"
 import type { OperationPromise } from "./OperationPromise.ts"
-import { LostEvents } from "./races/LostEvents.ts"
+import { Branch } from "./races/Branch.ts"
+import { LostEvents, quietly } from "./races/LostEvents.ts"
 import type { InterruptMode } from "@dkv/workflows/journal/Format"
 import { Interrupt } from "./Interrupt.ts"
 import { LostErrors } from "./checks/LostErrors.ts"
@@ -25,6 +26,8 @@ export class BodyBridge extends Bridge implements AsyncDriver {
   private lostErrors: LostErrors | undefined
   private interrupt: Interrupt | undefined
   private hasFailed = false
+  /** That of the code that is running. */
+  private branch = new Branch()
 
   constructor(owner: Owner, context: Bridge["context"], onEnd: End<Failure>, body: Body) {
     super(owner, context, onEnd)
@@ -37,6 +40,14 @@ export class BodyBridge extends Bridge implements AsyncDriver {
   /** Made when the function first races, or waits for an event. */
   get lostEvents(): LostEvents {
     return this.ownLostEvents ??= new LostEvents(this.body)
+  }
+
+  /** The function has given async functions to this `Promise.all`. */
+  onAll(result: Promise<unknown>): void {
+    const { branch } = this
+    this.branch = branch.join()
+    const end = (hasFailed: boolean) => () => this.enter(branch.end(hasFailed))
+    quietly(() => void Promise.prototype.then.call(result, end(false), end(true)))
   }
 
   throwInterrupt(mayAsk: boolean): void {
@@ -67,9 +78,15 @@ export class BodyBridge extends Bridge implements AsyncDriver {
     this.body.refuse(error)
   }
 
+  /** The function has asked for a step, a sleep or a wait. A wait begins only at its first use. */
+  onBegun(title: string, promise: OperationPromise<unknown>): void {
+    this.ownLostEvents?.losers.onAsk(promise)
+    this.awaits.onBegin(title, promise)
+  }
+
   /** The function returns or continues. A loser that is cut off may not have come to its `await`. */
   onReturn(): void {
-    this.awaits.onEnd(this.ownLostEvents?.losers.hasPending === true)
+    this.awaits.onEnd((operation) => this.ownLostEvents?.losers.mayHave(operation) === true)
   }
 
   hasUsed(event: string): boolean {
@@ -144,6 +161,7 @@ export class BodyBridge extends Bridge implements AsyncDriver {
     if ((this.isOver && this.body.outcome === undefined) || !this.body.isInTurn()) return false
     this.ownLostEvents?.onEffect()
     if (operation === undefined) return true
+    operation.branch = this.branch
     this.ownLostEvents?.losers.onAsk(operation)
     this.interrupt?.onAsk(operation)
     return true
@@ -166,6 +184,7 @@ export class BodyBridge extends Bridge implements AsyncDriver {
     super.onSettled(operation, exit)
     this.interrupt?.onOver(operation)
     if (Exit.isFailure(exit)) this.interrupt?.onFailed(Cause.squash(exit.cause))
+    this.enter(new Branch(operation.branch))
     this.ownLostEvents?.losers.onResult(operation)
     if (operation.kind === "wait") this.lostEvents.onWaitEnded(operation)
   }
@@ -177,6 +196,11 @@ export class BodyBridge extends Bridge implements AsyncDriver {
     if (Exit.isSuccess(exit) || this.body.state.isUndoing) return super.end(exit)
     this.hasFailed = true
     this.apart(() => this.onEnd(exit))
+  }
+
+  private enter(branch: Branch): void {
+    this.branch.isPast = true
+    this.branch = branch
   }
 
   private reject(operations: ReadonlyArray<OperationPromise<unknown>>): void {

@@ -6,6 +6,7 @@
  *
  * Source: ECMAScript 2025, sections "PromiseResolve", "PerformPromiseRace" and "PerformPromiseAll".
  */
+import type { Branch } from "./races/Branch.ts"
 import { ConsumerCount } from "./races/ConsumerCount.ts"
 import * as PromisePatches from "./races/PromisePatches.ts"
 import * as CallSites from "@dkv/shards/base/CallSites"
@@ -30,6 +31,8 @@ export class OperationPromise<A> extends Promise<A> {
   isAwaited = false
   onAwait: (() => void) | undefined
   readonly consumers: ConsumerCount = new ConsumerCount()
+  /** The code that has asked for it, unless other code has taken it over. */
+  branch: Branch | undefined
   isSettled = false
   /** Whether the function has asked for more at its result. */
   hasEffect = false
@@ -75,7 +78,9 @@ export class OperationPromise<A> extends Promise<A> {
 
   /** Whether a `Promise.all` has failed beside it, and no other code has got its result. */
   get isLeftByAll(): boolean {
-    return this.consumers.isLeftByAll && this.consumers.isAbandoned && !this.hasCallback
+    const { branch, consumers, isSettled, joined } = this
+    if (consumers.isLeftByAll && consumers.isAbandoned) return true
+    return branch?.isLeft === true && this.isHandled && (joined === undefined || !isSettled)
   }
 
   /** Whether no code has wanted its result. The callback of a `then` that has lost still runs, and may have begun work. */
@@ -179,7 +184,7 @@ export class OperationPromise<A> extends Promise<A> {
   private use(isAwaited: boolean): void {
     this.handlers++
     this.isAwaited ||= isAwaited
-
+    if (this.branch?.isPast === true && this.branch.isLeft) this.branch = undefined
     this.onAwait?.()
   }
 

@@ -156,7 +156,7 @@ const drive = (
   }
   const performAnywhere: Bridge.Perform = (effect, kind) => anywhere().perform(effect, kind)
   const begun = <A>(title: string, promise: Promise<A>): Promise<A> => {
-    if (caller() === first) first.awaits.onBegin(title, promise as OperationPromise<A>)
+    if (caller() === first) first.onBegun(title, promise as OperationPromise<A>)
     return promise
   }
   const readKey = (): string => {
@@ -272,7 +272,9 @@ const observeRaces = (): void =>
     return {
       beforeRace: (members) => Deadlines.inOrderOfTimes(body!, bridge.perform, members),
       onRace: (members, result, hasWinner, callee) => {
-        if (members.some(isPlain)) bridge.lostEvents.onRace(members, result, hasWinner, CallSites.capture(callee, 3))
+        if (!members.some(isPlain)) return
+        bridge.lostEvents.onRace(members, result, hasWinner, CallSites.capture(callee, 3))
+        if (!hasWinner) bridge.onAll(result)
       }
     }
   })

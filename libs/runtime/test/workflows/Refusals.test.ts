@@ -26,7 +26,19 @@ const pausing: Array<[string, Body, RegExp, Array<string>]> = [
   [
     "a caught failure beside a step with an undo",
     Effect.ignore(atOnce(step("charge", 1000), refusal(100))),
-    /beside the step "charge".*Effect.result/,
+    /without the step "charge".*Effect.result/,
+    ["charge"]
+  ],
+  [
+    "a caught timeout beside such a step",
+    Effect.ignore(atOnce(step("charge", 1000), Effect.timeout(Workflows.sleep("mail", 5000), 100))),
+    /without the step "charge"/,
+    ["charge"]
+  ],
+  [
+    "such a step in a fiber that is not joined",
+    inOrder(Effect.forkChild(step("charge", 1000)), Workflows.sleep("ship", 100)),
+    /without the step "charge".*join/,
     ["charge"]
   ]
 ]
@@ -52,7 +64,12 @@ const completing: Array<[string, Body, string]> = [
   ],
   ["a schedule of retries may be replayed", inOrder(retried, replay), ""],
   ["two branches share a sleep", atOnce(nap, nap), ""],
-  ["a step that has timed out is undone", Effect.ignore(Effect.timeout(step("bus", 1000), 100)), "bus,undo bus"]
+  ["a step that has timed out is undone", Effect.ignore(Effect.timeout(step("bus", 1000), 100)), "bus,undo bus"],
+  [
+    "so is one that has lost a race to a failure",
+    Effect.ignore(Effect.raceFirst(step("bus", 1000), refusal(100))),
+    "bus,undo bus"
+  ]
 ]
 
 for (const [title, body, effects] of completing) {

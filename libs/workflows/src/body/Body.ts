@@ -428,7 +428,6 @@ export class Body {
     this.next = undefined
     if (surroundings.enter(turn)) {
       this.asks = 0
-      if (this.watch !== undefined) this.watch.failures = 0
     }
     AsyncContexts.within(this.root, this.code, () => this.fibers.run(next))
   }

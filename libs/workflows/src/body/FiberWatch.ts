@@ -1,6 +1,6 @@
 /** What Effect's `Supervisor` shows of the fibers of one body, and of its attempts. */
 // @effect-diagnostics experimentalApiUsage:off
-import { Cause, Context, Effect, Exit, Fiber, type Scheduler, Supervisor } from "effect"
+import { Context, Effect, Exit, Fiber, type Scheduler, Supervisor } from "effect"
 import type { Step } from "../core/Step.ts"
 import * as KeptFrames from "./KeptFrames.ts"
 import { Within } from "./Task.ts"
@@ -14,11 +14,10 @@ const outside = {}
 
 /** Mutable. */
 export class FiberWatch implements Supervisor.Supervisor {
-  /** The fibers of the body that have failed in this turn. A timeout does not count. */
-  failures = 0
   private readonly scheduler: Scheduler.Scheduler
   /** The fibers that have forked or joined one, directly or not, within their `withCompensation`. */
   private readonly enclosers = new WeakMap<AnyFiber, ReadonlyArray<AnyFiber>>()
+  private readonly parents = new WeakMap<AnyFiber, { readonly parent: AnyFiber; readonly isRacer: boolean }>()
   private readonly forever = new Set<AnyFiber>()
   private readonly promises = new Set<AnyFiber>()
   /** What the fibers of the attempts wait for. */
@@ -55,10 +54,21 @@ export class FiberWatch implements Supervisor.Supervisor {
     return this.enclosers.get(fiber) ?? []
   }
 
+  /** Whether a race or a timeout has interrupted this fiber, or one around it. The outermost interrupt counts. */
+  hasLostRace(fiber: AnyFiber): boolean {
+    let hasLost = false
+    for (let own = this.parents.get(fiber); own !== undefined; own = this.parents.get(fiber = own.parent)) {
+      const exit = fiber.pollUnsafe()
+      if (exit !== undefined && Exit.hasInterrupts(exit)) hasLost = own.isRacer
+    }
+    return hasLost
+  }
+
   onStart(fiber: AnyFiber, forker: AnyFiber | undefined): void {
     // A race starts its fibers without a parent.
     const parent = forker ?? Fiber.getCurrent()
     if (fiber.cache.scheduler === this.scheduler && parent?.cache.scheduler === this.scheduler) {
+      this.parents.set(fiber, { parent, isRacer: forker === undefined })
       this.enclose(fiber, parent)
     }
   }
@@ -74,10 +84,7 @@ export class FiberWatch implements Supervisor.Supervisor {
     if (!this.others.delete(fiber) && !this.forever.delete(fiber)) this.promises.delete(fiber)
   }
 
-  onEnd(fiber: AnyFiber, exit: Exit.Exit<unknown, unknown>): void {
-    if (fiber.cache.scheduler !== this.scheduler || Exit.isSuccess(exit)) return
-    if (!Cause.hasInterruptsOnly(exit.cause) && !Cause.isTimeoutError(Cause.squash(exit.cause))) this.failures++
-  }
+  onEnd(): void {}
 
   private enclose(fiber: AnyFiber, outer: AnyFiber): void {
     const added = KeptFrames.isCompensated(outer) ? [outer, ...this.enclosersOf(outer)] : this.enclosersOf(outer)

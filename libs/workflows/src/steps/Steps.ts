@@ -164,9 +164,11 @@ const addUndo = (
 }
 
 const leftStep = (name: string, style: Body["style"]): string =>
-  `its body has caught a failure beside the step "${name}", which has succeeded and has an undo. It may have meant to keep that step, ` +
-  `or to undo it: use ${
-    style === "async" ? "Promise.allSettled in place of Promise.all" : "Effect.result around each branch"
+  `its body has gone on without the step "${name}", which has succeeded and has an undo. It may have meant to keep that step, ` +
+  `or to undo it: ${
+    style === "async"
+      ? "use Promise.allSettled in place of a Promise.all whose failure you catch"
+      : "join each fiber, use Effect.result around each branch"
   }, and check each result`
 
 /** A step of the body may have the usual name. No step gets the number 0. An undoing that has begun keeps its records. */

@@ -53,13 +53,13 @@ export class MissingAwaits {
   }
 
   /** The body returns or continues. With `mayBeCutOff`, the code that would have used an operation may still be on its way. */
-  onEnd(mayBeCutOff: boolean): void {
+  onEnd(mayBeCutOff: (promise: object) => boolean): void {
     for (const { promise, title, works } of this.begun.splice(0)) {
       // The run pauses at a step that has no result.
       if (promise.isHandled || (promise.kind === "work" && promise.isSettled === false)) continue
       const { id, name } = this.owner
       const line = this.lineOf(promise)
-      if (promise.kind === "work" || works === this.works || mayBeCutOff) {
+      if (promise.kind === "work" || works === this.works || mayBeCutOff(promise)) {
         const text = `the workflow ${name} "${id}" has ended, and has never used ${title}: await it`
         MistakeWarnings.report(this.context(), { kind: "missing-await", line, type: name, text })
       } else if (this.doubts.length === 0) {

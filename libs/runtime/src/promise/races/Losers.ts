@@ -16,8 +16,9 @@ export class Losers {
   /** By the code that is running. */
   private passed: Passed | undefined
 
-  get hasPending(): boolean {
-    return this.pending.size > 0
+  /** Whether a loser may have asked for it. */
+  mayHave(operation: object): boolean {
+    return !this.isAfterAll(this.passedAtAsk.get(operation))
   }
 
   /** Their race is over. */
