@@ -76,18 +76,18 @@ it.each<[string, Order, Array<string>]>([
   }, ["charge"]],
   ["awaits it only after such a failure", async (_, charge, mail) => {
     const charged = charge()
-    await Promise.all([(async () => await mail())()]).catch(() => {})
+    await Promise.all([mail].map(async (step) => await step())).catch(() => {})
     await charged
   }, ["charge"]],
   ["has it before such a failure, or after it", async (_, charge, mail) => {
     await charge()
-    await Promise.all([(async () => await mail())()]).catch(() => {})
+    await Promise.all([mail].map(async (step) => await step())).catch(() => {})
     await charge()
   }, ["charge", "charge"]],
   ["catches such a failure in another branch", (run, charge, mail) =>
     Promise.all([
       (async () => await charge())(),
-      run.step("check", () => {}).then(() => Promise.all([(async () => await mail())()]).catch(() => {}))
+      run.step("check", () => {}).then(() => Promise.all([mail].map(async (step) => await step())).catch(() => {}))
     ]), ["charge"]],
   ["lets the step lose a race", (_, charge, mail) => Promise.race([charge(), mail().catch(() => {})]), [
     "charge",
