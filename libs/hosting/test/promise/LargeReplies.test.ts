@@ -33,3 +33,21 @@ it("a sent message commits, although its handler returns a large value", async (
   await app.skip("1 second")
   expect(await app.state(Ledger, "ann")).toBe(1)
 })
+
+it("a result that cannot be stored repeats no handler", async () => {
+  const mailed: Array<string> = []
+  const Box = actor("Box", {
+    initial: 0,
+    calls: { mail: (self) => (mailed.push(self.id), self.state++, new Response()) }
+  })
+  const Flow = flowOf(async (run) => void await run.call(Box, "called").mail())
+  const app = await open({ actors: [Box], workflows: [Flow], strict: false })
+  await app.send(Box, "sent").mail()
+  await app.start(Flow, { id: "a" })
+  await app.skip("1 hour")
+  expect([mailed.sort(), await app.state(Box, "sent")]).toEqual([["called", "sent"], 1])
+  expect(await app.workflows.show(Flow, "a")).toMatchObject({
+    status: "paused",
+    error: expect.stringMatching(/Response/)
+  })
+})

@@ -150,7 +150,7 @@ const hasSpace = (
 /** If the handler fails with an error of its call, that is the outcome, and its changes are dropped. */
 const handle = Effect.fnUntraced(function*(
   { instance, sender, stateKey }: Setting,
-  { message }: Job,
+  { _tag, message }: Job,
   changes: Changes.Changes
 ): Effect.fn.Return<{ readonly outcome: Outcome; readonly keep?: Turn["keep"]; readonly error?: unknown }, Blocked> {
   const { address, behaviour: { calls, timeoutMillis } } = instance
@@ -201,7 +201,14 @@ const handle = Effect.fnUntraced(function*(
   if (timersSinceClear !== undefined) yield* ClearedTimers.cancel(sender, changes, address, timersSinceClear)
   const { isChanged, keep, text } = yield* instance.end()
   if (isChanged) changes.writes.set(stateKey, text === undefined ? undefined : Buffer.from(text))
-  return { outcome: { output: yield* codecs.success.encode(result.success) }, keep }
+  // Another attempt would repeat the work of the handler, and have the same result.
+  const isUnread = _tag === "Sent" && message.isAwaited !== true &&
+    (message.key === undefined || message.alias !== undefined)
+  const output = isUnread ? null : yield* Effect.catchDefect(
+    codecs.success.encode(result.success),
+    (defect) => Effect.die(defect instanceof Error ? new Mistake(defect.message) : defect)
+  )
+  return { outcome: { output }, keep }
 })
 
 /** Takes a sent message out of its inbox. It leaves nothing behind, unless its sender waits for the reply. */
