@@ -224,9 +224,13 @@ it.live("an operator selects runs by label and limit, and reads streams that are
         idempotencyKey
       })
     }
-    await ok("POST /v1/actors/workflow/signal-all", { waitsFor: "chats", event: "Stop", repeats: true })
+    const toAll = (event: string) => ok("POST /v1/actors/workflow/signal-all", { waitsFor: "chats", event, value: "c" })
+    expect([await toAll("Stop"), await toAll("Message")]).toMatchObject([
+      { runs: 0, refused: 1 },
+      { runs: 1, refused: 0 }
+    ])
     await shows("workflow?name=Chat&id=bob", {
-      unread: { count: 3, first: [{ value: "a" }, { value: "b" }, { name: "Stop" }] }
+      unread: { count: 3, first: [{ value: "a" }, { value: "b" }, { value: "c" }] }
     })
     expect(await ok("POST /v1/actors/workflow/kill-all", { label: ["user=ann"] })).toEqual({ runs: 1, refused: 0 })
     await shows("workflow?name=Chat&id=bob", {

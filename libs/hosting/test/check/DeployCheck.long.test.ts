@@ -100,7 +100,8 @@ it.each(["added", "sleeping", "calling", "throwing", "breaching", "shortened"])(
   "the release %s exits with 1, and lists its runs below their line",
   async (name) => {
     const { code, out } = await check(name, [address])
-    const [heading, first, second, , summary] = out.split("\n")
+    // A slow machine logs a warning first.
+    const [heading, first, second, , summary] = out.split("\n").filter((line) => !line.startsWith("["))
     expect(heading).toContain(`${lineOf(name)}: its `)
     expect([first, second].sort()).toEqual(["  run Order 17", "  run Order 18"])
     expect(summary).toContain(`2 problems in the cluster at ${address}.`)

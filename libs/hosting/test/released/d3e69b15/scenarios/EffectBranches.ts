@@ -176,9 +176,10 @@ export const effectBranches: Scenarios = ofParcel({
       const error = yield* Effect.flip(besideFailure(tools, step("pay", { undo: true }, slowly)))
       return `${error} ${yield* step("apology", {}, Effect.andThen(slowly, stall))} ${yield* wait("go")}`
     }),
-    script: { 2: ["start"], 3: [go] },
+    script: { 2: ["start"], 3: [go, { until: "paused" }, { action: "resume" }] },
+    byRelease: { script: { 2: ["start"], 3: [go] }, work: "apology again (attempt 2), undo pay@2" },
     stored: ["running", "pay, ship, apology"],
-    work: "apology again (attempt 2), undo pay@2",
+    work: "apology again (attempt 2)",
     outcome: `completed: "no carrier apology@3 yes"`
   }
 })
