@@ -5,9 +5,10 @@ import { flowOf, Go, open } from "./Programs.ts"
 
 type Order = (run: WorkflowRun, charge: () => Promise<unknown>, mail: () => Promise<unknown>) => Promise<unknown>
 
+const after = (millis: number) => new Promise((next) => setTimeout(next, millis))
+
 const ordering = async (order: Order, chargeMillis = 30) => {
   const done: Array<string> = []
-  const after = (millis: number) => new Promise((next) => setTimeout(next, millis))
   const Flow = flowOf((run) =>
     order(
       run,
@@ -38,6 +39,13 @@ const caughtWrapped: Order = (_, ...steps) => Promise.all(steps.map(async (step)
 const caughtSecond: Order = (run, charge, mail) =>
   Promise.all([(async () => (await run.step("check", () => {}), await charge()))(), mail()]).catch(() => {})
 
+const caughtLater: Order = (_, ...steps) =>
+  Promise.all(steps.map((step) => Promise.resolve().then(step))).catch(() => {})
+
+const caughtNested: Order = (run, charge, mail) =>
+  Promise.all([(async () => await Promise.all([charge(), run.step("slow", () => after(10))]))(), mail()])
+    .catch(() => {})
+
 const caughtThen: Order = (_, charge, mail) => Promise.all([charge().then(String), mail()]).catch(() => {})
 
 const afterRace: Order = async (run, charge, mail) => {
@@ -55,6 +63,8 @@ it.each<[string, Order, number, RegExp]>([
   ["one of async functions with a later step", caughtWrapped, 30, /is paused: .*"charge".*allSettled/],
   ["one of async functions with an earlier step", caughtWrapped, 0, /is paused: .*"charge".*allSettled/],
   ["one with the second step of an async function", caughtSecond, 0, /is paused: .*"charge".*allSettled/],
+  ["one whose functions begin later", caughtLater, 0, /is paused: .*"charge".*allSettled/],
+  ["one with another within it", caughtNested, 0, /is paused: .*"charge".*allSettled/],
   ["one with a callback", caughtThen, 30, /is paused: .*"charge".*allSettled/],
   ["a wait without await after a race", afterRace, 0, /is paused: .*never used the wait for "Go"/],
   ["a wait without await", forgottenAwait, 0, /is paused: .*Doubts.test.ts:\d+: .*never used the wait for "Go"/]
@@ -89,10 +99,25 @@ it.each<[string, Order, Array<string>]>([
       (async () => await charge())(),
       run.step("check", () => {}).then(() => Promise.all([mail].map(async (step) => await step())).catch(() => {}))
     ]), ["charge"]],
+  ["catches it in a branch that begins in the same turn", (_, charge, mail) =>
+    Promise.all([
+      (async () => await charge())(),
+      Promise.all([mail].map(async (step) => await step())).catch(() => {})
+    ]), ["charge"]],
+  ["awaits the async function again", async (_, charge, mail) => {
+    const charged = (async () => await charge())()
+    await Promise.all([charged, mail()]).catch(() => {})
+    await charged
+  }, ["charge"]],
   ["lets the step lose a race", (_, charge, mail) => Promise.race([charge(), mail().catch(() => {})]), [
     "charge",
     "refund"
   ]],
+  [
+    "lets its Promise.all lose a race",
+    (run, charge) => Promise.race([Promise.all([charge(), run.wait(Go)]), run.sleep("deadline", "1 day")]),
+    ["charge", "refund"]
+  ],
   ["gives a deadline to a race", (run, charge) => {
     const deadline = run.sleep("deadline", "1 day")
     return Promise.race([charge(), deadline])

@@ -10,8 +10,8 @@ import { Bridge, current, type End, type Owner } from "./Bridge.ts"
 import { MissingAwaits } from "./checks/MissingAwaits.ts"
 import type { Failure } from "./Failure.ts"
 import type { OperationPromise } from "./OperationPromise.ts"
-import { Branch } from "./races/Branch.ts"
-import { LostEvents, quietly } from "./races/LostEvents.ts"
+import { LostEvents } from "./races/LostEvents.ts"
+import { Trails } from "./races/Trail.ts"
 import type { InterruptMode } from "@dkv/workflows/journal/Format"
 import { Interrupt } from "./Interrupt.ts"
 import { LostErrors } from "./checks/LostErrors.ts"
@@ -19,6 +19,7 @@ import { LostErrors } from "./checks/LostErrors.ts"
 export class BodyBridge extends Bridge implements AsyncDriver {
   override readonly body: Body
   readonly awaits: MissingAwaits
+  readonly trails: Trails = new Trails()
   onInterrupt: InterruptMode | undefined
   /** The code of dkv that the function calls is part of the body too. */
   private readonly inner: AsyncContexts.Code
@@ -26,8 +27,6 @@ export class BodyBridge extends Bridge implements AsyncDriver {
   private lostErrors: LostErrors | undefined
   private interrupt: Interrupt | undefined
   private hasFailed = false
-  /** That of the code that is running. */
-  private branch = new Branch()
 
   constructor(owner: Owner, context: Bridge["context"], onEnd: End<Failure>, body: Body) {
     super(owner, context, onEnd)
@@ -40,14 +39,6 @@ export class BodyBridge extends Bridge implements AsyncDriver {
   /** Made when the function first races, or waits for an event. */
   get lostEvents(): LostEvents {
     return this.ownLostEvents ??= new LostEvents(this.body)
-  }
-
-  /** The function has given async functions to this `Promise.all`. */
-  onAll(result: Promise<unknown>): void {
-    const { branch } = this
-    this.branch = branch.join()
-    const end = (hasFailed: boolean) => () => this.enter(branch.end(hasFailed))
-    quietly(() => void Promise.prototype.then.call(result, end(false), end(true)))
   }
 
   throwInterrupt(mayAsk: boolean): void {
@@ -161,7 +152,7 @@ export class BodyBridge extends Bridge implements AsyncDriver {
     if ((this.isOver && this.body.outcome === undefined) || !this.body.isInTurn()) return false
     this.ownLostEvents?.onEffect()
     if (operation === undefined) return true
-    operation.branch = this.branch
+    operation.trail = this.trails.onAsk()
     this.ownLostEvents?.losers.onAsk(operation)
     this.interrupt?.onAsk(operation)
     return true
@@ -184,7 +175,7 @@ export class BodyBridge extends Bridge implements AsyncDriver {
     super.onSettled(operation, exit)
     this.interrupt?.onOver(operation)
     if (Exit.isFailure(exit)) this.interrupt?.onFailed(Cause.squash(exit.cause))
-    this.enter(new Branch(operation.branch))
+    this.trails.onResult(operation.trail!)
     this.ownLostEvents?.losers.onResult(operation)
     if (operation.kind === "wait") this.lostEvents.onWaitEnded(operation)
   }
@@ -196,11 +187,6 @@ export class BodyBridge extends Bridge implements AsyncDriver {
     if (Exit.isSuccess(exit) || this.body.state.isUndoing) return super.end(exit)
     this.hasFailed = true
     this.apart(() => this.onEnd(exit))
-  }
-
-  private enter(branch: Branch): void {
-    this.branch.isPast = true
-    this.branch = branch
   }
 
   private reject(operations: ReadonlyArray<OperationPromise<unknown>>): void {

@@ -6,9 +6,9 @@
  *
  * Source: ECMAScript 2025, sections "PromiseResolve", "PerformPromiseRace" and "PerformPromiseAll".
  */
-import type { Branch } from "./races/Branch.ts"
 import { ConsumerCount } from "./races/ConsumerCount.ts"
 import * as PromisePatches from "./races/PromisePatches.ts"
+import type { Trail } from "./races/Trail.ts"
 import * as CallSites from "@dkv/shards/base/CallSites"
 
 /** When the function returns, a `message` is always completed, `work` is if the function has not awaited it, and a `wait` never is. */
@@ -31,8 +31,7 @@ export class OperationPromise<A> extends Promise<A> {
   isAwaited = false
   onAwait: (() => void) | undefined
   readonly consumers: ConsumerCount = new ConsumerCount()
-  /** The code that has asked for it, unless other code has taken it over. */
-  branch: Branch | undefined
+  trail: Trail | undefined
   isSettled = false
   /** Whether the function has asked for more at its result. */
   hasEffect = false
@@ -71,16 +70,15 @@ export class OperationPromise<A> extends Promise<A> {
     this.isLeft = this.hasLost
   }
 
-  /** Whether its result has come after it had lost, and no code has got that. */
+  /** Whether it has lost, alone or with its `Promise.all`, and no code has got its result. */
   get isIgnored(): boolean {
-    return this.consumers.isAbandoned && !this.consumers.isTaken && !this.hasCallback
+    return this.consumers.isAbandoned && !this.hasCallback
   }
 
   /** Whether a `Promise.all` has failed beside it, and no other code has got its result. */
   get isLeftByAll(): boolean {
-    const { branch, consumers, isSettled, joined } = this
-    if (consumers.isLeftByAll && consumers.isAbandoned) return true
-    return branch?.isLeft === true && this.isHandled && (joined === undefined || !isSettled)
+    const { consumers, handlers, trail } = this
+    return (consumers.isLeftByAll && consumers.isAbandoned) || (trail?.isLeft === true && handlers === 1)
   }
 
   /** Whether no code has wanted its result. The callback of a `then` that has lost still runs, and may have begun work. */
@@ -184,7 +182,6 @@ export class OperationPromise<A> extends Promise<A> {
   private use(isAwaited: boolean): void {
     this.handlers++
     this.isAwaited ||= isAwaited
-    if (this.branch?.isPast === true && this.branch.isLeft) this.branch = undefined
     this.onAwait?.()
   }
 

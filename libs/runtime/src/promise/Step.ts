@@ -7,6 +7,7 @@ import type { Body } from "@dkv/workflows/body/Body"
 import * as Task from "@dkv/workflows/body/Task"
 import * as Exits from "@dkv/workflows/journal/Exits"
 import * as Steps from "@dkv/workflows/steps/Steps"
+import type { BodyBridge } from "./BodyBridge.ts"
 import * as Bridge from "./Bridge.ts"
 import { type Failure, failureSchema } from "./Failure.ts"
 import * as ErrorValues from "@dkv/shards/base/errors/ErrorValues"
@@ -80,7 +81,11 @@ export const ask = <A>(
         standIn: (name, stored) =>
           stored.of === "string" && undo.length === 0 ? undefined : standIn(owner, name, stored)
       },
-      fate: () => operation.isLeftByAll ? "left" : hasReturned && !operation.isIgnored ? "kept" : "lost",
+      fate: () => {
+        // Nothing shows which async function has awaited a step that has not returned.
+        const mayBeLeft = !hasReturned && !operation.consumers.isAbandoned && (bridge as BodyBridge).trails.hasPending
+        return operation.isLeftByAll || mayBeLeft ? "left" : hasReturned && !operation.isIgnored ? "kept" : "lost"
+      },
       hasLost: () => operation.consumers.isAbandoned
     })
     source = task.digest

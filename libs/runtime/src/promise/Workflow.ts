@@ -272,9 +272,8 @@ const observeRaces = (): void =>
     return {
       beforeRace: (members) => Deadlines.inOrderOfTimes(body!, bridge.perform, members),
       onRace: (members, result, hasWinner, callee) => {
-        if (!members.some(isPlain)) return
-        bridge.lostEvents.onRace(members, result, hasWinner, CallSites.capture(callee, 3))
-        if (!hasWinner) bridge.onAll(result)
+        if (members.some(isPlain)) bridge.lostEvents.onRace(members, result, hasWinner, CallSites.capture(callee, 3))
+        if (!hasWinner) bridge.trails.onAll(members, result)
       }
     }
   })

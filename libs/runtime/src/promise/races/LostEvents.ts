@@ -54,7 +54,7 @@ export class LostEvents {
       for (const member of watched ?? []) member.users--
       this.losers.add((watched ?? watch()).filter(({ isSettled }) => !isSettled))
     }
-    quietly(() => void then.call(result, hasWinner ? leave : undefined, leave))
+    listen(result, hasWinner ? leave : undefined, leave)
   }
 
   onWaitEnded(operation: Wait): void {
@@ -146,6 +146,13 @@ export const quietly = <A>(code: () => A): A => {
     isQuiet = before
   }
 }
+
+/** It does not count as a use. */
+export const listen = (promise: Promise<unknown>, onValue: (() => void) | undefined, onError: () => void): void =>
+  quietly(() => void then.call(promise, onValue, onError))
+
+/** The races and the `await`s that still want a member of a race. */
+export const usersOf = (promise: Promise<unknown>): number => members.get(promise)?.users ?? 0
 
 export const isPlain = (member: unknown): member is Promise<unknown> =>
   member instanceof Promise && [Promise.prototype, watched].includes(Object.getPrototypeOf(member))
