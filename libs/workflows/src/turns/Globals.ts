@@ -23,6 +23,7 @@ interface Shared {
   /** The time of a test, for the code that it runs. */
   testClock: (() => number | undefined) | undefined
   readonly patches: WeakSet<Function>
+  readonly guards: Array<Requests.Guard>
   /** The classes that stand in for `Date`, with their originals, and how many turns and tests use one. */
   readonly dates: WeakMap<DateConstructor, DateConstructor>
   dateUsers: number
@@ -32,6 +33,7 @@ export const shared: Shared = (globalThis as Record<symbol, Shared>)[Symbol.for(
   turn: undefined,
   testClock: undefined,
   patches: new WeakSet(),
+  guards: [],
   dates: new WeakMap(),
   dateUsers: 0
 }
@@ -95,7 +97,7 @@ const bytes: Patch = (original: Function) =>
     return original.apply(this, given)
   }
 
-const onRequest: Requests.Notify = (what, callee) => shared.turn?.onRequest(what, callee)
+const guard = Requests.guardOf((what, callee) => shared.turn?.onRequest(what, callee))
 
 type Place = readonly [owner: () => object, name: string, patch: Patch]
 
@@ -103,7 +105,7 @@ const ofGlobals: ReadonlyArray<Place> = [
   [() => Date, "now", now],
   ...TemporalNow.names.map((name): Place => [TemporalNow.owner, name, TemporalNow.patchOf(name, timeFor)]),
   [() => Math, "random", random],
-  [() => globalThis, "fetch", Requests.patchOfFetch(onRequest)],
+  [() => globalThis, "fetch", Requests.patchOfFetch(shared.guards)],
   [() => crypto, "randomUUID", uuid],
   [() => crypto, "getRandomValues", bytes]
 ]
@@ -138,7 +140,8 @@ export const patch = (): void => {
 // Libraries copy these functions when they load. And a later sync would also copy the fake timers of a test, for good.
 for (const place of [...ofGlobals, ...ofNodeCrypto]) patchOne(place)
 syncBuiltinESMExports()
-Requests.watchHttp(onRequest)
+shared.guards.push(guard)
+Requests.watchHttp(guard)
 
 /** A number from 0 to below 1. */
 export const fractionOf = (bytes: Buffer): number => Number(bytes.readBigUInt64BE() >> 11n) / 2 ** 53

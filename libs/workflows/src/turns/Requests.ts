@@ -27,9 +27,12 @@ export const refuseAll = (body: object): void => {
   ignoreRefusals()
 }
 
-export const patchOfFetch = (notify: Notify) => (original: Function): Function =>
+/** Whether a request comes from a body of one copy of dkv. */
+export type Guard = (what: string, callee: Function) => boolean
+
+export const patchOfFetch = (guards: ReadonlyArray<Guard>) => (original: Function): Function =>
   function fetch(this: unknown, ...given: Array<unknown>): unknown {
-    if (!isRefused(notify, "calls fetch", fetch)) return original.apply(this, given)
+    if (!guards.some((isRefused) => isRefused("calls fetch", fetch))) return original.apply(this, given)
     const { promise, reject } = Promise.withResolvers<never>()
     const refusal = new Refusal()
     later(() => reject(refusal))
@@ -37,9 +40,9 @@ export const patchOfFetch = (notify: Notify) => (original: Function): Function =
   }
 
 /** Node publishes each request of `node:http` and `node:https` before it has a socket. Source: Node.js 24, "Diagnostics Channel", "HTTP". */
-export const watchHttp = (notify: Notify): void =>
+export const watchHttp = (isRefused: Guard): void =>
   subscribe("http.client.request.created", function onRequest(message): void {
-    if (!isRefused(notify, "sends an HTTP request", onRequest)) return
+    if (!isRefused("sends an HTTP request", onRequest)) return
     const { request } = message as { readonly request: ClientRequest }
     const emit = request.emit.bind(request)
     request.emit = (...event: Parameters<typeof emit>): boolean => (later(() => emit(...event)), true)
@@ -47,7 +50,7 @@ export const watchHttp = (notify: Notify): void =>
     request.on("error", () => {}).destroy(new Refusal())
   })
 
-const isRefused = (notify: Notify, what: string, callee: Function): boolean => {
+export const guardOf = (notify: Notify): Guard => (what, callee) => {
   const body = AsyncContexts.current()?.body
   if (body === undefined || OpenTelemetry.isExporting()) return false
   notify(what, callee)

@@ -56,7 +56,7 @@ export const tryIn = async (stage: Stage.Stage): Promise<void> => {
 }
 
 const add = async ({ url }: Stage.Stage, id: string = "visits"): Promise<string> => {
-  const request = { method: "POST", headers: { "content-type": "application/json" }, body: "5" }
+  const request = { method: "POST", headers: { "content-type": "application/json" }, body: "{}" }
   const response = await fetch(`${url}/api/call/Counter/${id}/add`, request)
   const text = await response.text()
   assert.equal(response.status, 200, text)

@@ -37,7 +37,7 @@ export const planted: ReadonlyArray<Bug> = [
     name: "let a body send a request",
     breaks: "exact",
     file: `${workflows}/turns/Requests.ts`,
-    find: `!isRefused(notify, "calls fetch", fetch)`,
+    find: `!guards.some((isRefused) => isRefused("calls fetch", fetch))`,
     replace: "true"
   },
   {
