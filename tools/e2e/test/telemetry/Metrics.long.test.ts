@@ -9,7 +9,7 @@ const manual = Fs.readFileSync(new URL("../../../../docs/reference/metrics.md", 
 const listed = new Set([...manual.matchAll(/`((?:etcd|dkv|process|os|grpc_server)_\w+)/g)].map(([, name]) => name!))
 
 /** Their own tests turn these parts on. */
-const optional = /^dkv_(actors|workflows|gossip|backup|certificate|spans)_/
+const optional = /^dkv_(actors|workflows|schedules|gossip|backup|certificate|spans)_/
 
 const textOf = (url: string, init?: RequestInit) => Effect.promise(() => fetch(url, init).then((reply) => reply.text()))
 
