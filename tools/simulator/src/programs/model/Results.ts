@@ -8,6 +8,9 @@ import { breach, type Breaches } from "./Rules.ts"
 /** No handover takes as long. */
 export const lateMillis = 600_000
 
+/** How long a turn may wait after a runner has died or joined. */
+const heldUpMillis = 12_000
+
 export function* check(run: Facts): Breaches {
   for (const visit of run.seen) {
     if (!isAllowed(run, visit)) yield breach("result", `${titleOf(visit)} has given ${visit.ended.text}`)
@@ -107,7 +110,11 @@ function* duration(run: Facts, visit: Seen): Breaches {
   const last = Math.min(
     ...run.visits.filter(({ address }) => address === visit.address).map(({ ended }) => ended?.millis ?? Infinity)
   )
-  const isEarly = ended.millis < from + millis - commitMillis
+  // It counts from the clock of its body, which stands still while the run waits for a runner.
+  const isHeldUp = run.chronicle.disturbances.some(({ fromMillis, toMillis }) =>
+    fromMillis <= from && toMillis >= from - heldUpMillis
+  )
+  const isEarly = ended.millis < from + millis - (isHeldUp ? heldUpMillis : commitMillis)
   const isLate = last > from + millis + lateMillis && !run.mayBeLate(from, last) &&
     !(op.kind === "sleep" && op.isTimeout)
   if (isEarly || isLate) {
