@@ -87,6 +87,7 @@ const addedLater: ReadonlyArray<string> = [
   "Format.Marker.name",
   "doubt ",
   "unstored ",
+  "Message.Message.repeatsForMillis",
   "Message.Timer.id",
   "Progress.Progress.beforeBackfill",
   "Progress.Progress.behindSince",
