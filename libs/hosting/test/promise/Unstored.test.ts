@@ -9,7 +9,7 @@ class Rows extends Array<number> {
 }
 
 class Answer {
-  readonly id = 7
+  readonly id: number = 7
   readonly password = "secret"
 }
 
@@ -87,7 +87,7 @@ it("one resume repeats each step with that name whose result is used", async () 
   const Flow = release(() => new Answer())
   const app = await open({ workflows: [Flow] })
   await expect(app.execute(Flow, { id: "a" })).rejects.toThrow(/is paused/)
-  await app.deploy({ workflows: [release(() => ({ id: 7, password: "" }))] })
+  await app.deploy({ workflows: [release(() => ({ id: 7, password: "secret" }))] })
   await app.workflows.repair(Flow, "a", { action: "resume" })
   expect([await app.execute(Flow, { id: "a" }), saved]).toEqual([14, [1, 2, 3, 2, 3]])
 })

@@ -31,7 +31,9 @@ const pausing: Array<[string, Body, RegExp, Array<string>]> = [
   ],
   [
     "a caught timeout beside such a step",
-    Effect.ignore(atOnce(step("charge", 1000), Effect.timeout(Workflows.sleep("mail", 5000), 100))),
+    Effect.ignore(
+      atOnce(step("charge", 1000), Effect.mapError(Effect.timeout(Workflows.sleep("mail", 5000), 100), String))
+    ),
     /without the step "charge"/,
     ["charge"]
   ],

@@ -114,8 +114,8 @@ export const planted: ReadonlyArray<Bug> = [
     name: "let the loser of a race pause its run",
     breaks: "pause",
     file: "libs/runtime/src/promise/Step.ts",
-    find: "operation.consumers.isAbandoned",
-    replace: "false"
+    find: "() => operation.consumers.isAbandoned",
+    replace: "() => false"
   },
   {
     name: "resume a reader at the start of its chunk",

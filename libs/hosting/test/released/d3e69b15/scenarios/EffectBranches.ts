@@ -177,7 +177,7 @@ export const effectBranches: Scenarios = ofParcel({
       return `${error} ${yield* step("apology", {}, Effect.andThen(slowly, stall))} ${yield* wait("go")}`
     }),
     script: { 2: ["start"], 3: [go, { until: "paused" }, { action: "resume" }] },
-    byRelease: { script: { 2: ["start"], 3: [go] }, work: "apology again (attempt 2), undo pay@2" },
+    // Today's code pauses such a run at its end. A resume completes it, and undoes nothing.
     stored: ["running", "pay, ship, apology"],
     work: "apology again (attempt 2)",
     outcome: `completed: "no carrier apology@3 yes"`
