@@ -78,7 +78,7 @@ describe.skipIf(process.platform !== "linux")("the commands of docs/guides/opera
       const exported = (await query(`count by (__name__) ({job="dkv"})`)).map(({ __name__ }) => __name__)
       // The tests of the runtime check the series of runners, and those of dkvctl that of a continuous backup.
       const ofMembers = Monitoring.seriesOf(Monitoring.expressions).filter((name) =>
-        !/^dkv_(actors|workflows|backup_lag)_/.test(name)
+        !/^dkv_(actors|schedules|workflows|backup_lag)_/.test(name)
       )
       const missing = ofMembers.filter((name) => !exported.includes(name))
       assert.strictEqual(missing.join(" "), "")
