@@ -2,7 +2,7 @@
  * Finds the operations of an async function, which JavaScript does not show. That function ends at the result of an operation. That
  * one was asked for at the result of another, and so on: this is its _trail_.
  */
-import { OperationPromise } from "../OperationPromise.ts"
+import { Predicate } from "effect"
 import { isPlain, listen, usersOf } from "./LostEvents.ts"
 
 /** The result of an operation, or of a `Promise.all`. Mutable. */
@@ -68,7 +68,9 @@ export class Trails {
       listen(member, end, end)
     }
     listen(result, () => {
-      const operations = members.flatMap((one) => one instanceof OperationPromise ? one.trail ?? [] : [])
+      const operations = members.flatMap((one) =>
+        Predicate.hasProperty(one, "trail") && one.trail instanceof Trail ? one.trail : []
+      )
       this.current = new Trail([this.current, ...ends.values(), ...operations], this.current.order)
     }, () => {
       hasFailed = true
