@@ -57,7 +57,7 @@ export const recentRuns = 8
 /** An action on many runs takes about so many in one request, and shows its progress between them. */
 export const sliceRuns = 100
 
-/** The form for an event reads the waits of so many runs, the newest first, and says so if there are more. */
+/** The event form reads the waits of at most this many runs, newest first. It shows a note if there are more. */
 export const surveyedRuns = 1000
 
 /** A call of an actor, and a request that changes many runs or messages, fail after this time. */

@@ -77,7 +77,7 @@ it("a value with the most levels passes a step, a replay, a call and a state", a
   expect((await app.state(Box, "a")).items).toHaveLength(1)
 })
 
-it("a body that reads the result of a query is told what to return", async () => {
+it("the pause at a query result says what the step must return", async () => {
   class Result {
     readonly rows = []
   }

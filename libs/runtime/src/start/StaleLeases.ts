@@ -25,7 +25,7 @@ export const end = Effect.fnUntraced(function*({ client, layout }: Store): Effec
   }
 })
 
-/** An export has the keys of the runners that were up. Its import gives each a time to live in place of its lease, which nobody can end. */
+/** An export has the keys of the running runners. The import replaces their leases with a time to live. Nobody can end that early. */
 export const removeImported = ({ client, layout }: Store): Effect.Effect<void, ClientError> =>
   Stream.make(layout.locks, layout.runners, layout.waiting, layout.exposed, layout.declarations, layout.machines).pipe(
     Stream.flatMap((prefix) => client.stream({ prefix, keysOnly: true })),
